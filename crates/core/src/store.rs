@@ -210,6 +210,15 @@ pub trait Store: DeliveryStore {
 
     /// Every binding that has messages in the store, even if the configuration does not contain it.
     fn bindings(&self) -> Vec<BindingKey>;
+
+    /// Removes the messages that no binding has any more from the files or tables of the store. A
+    /// settle or a delete alone may leave the payload readable there. This covers each message that
+    /// had left before the last [`DeliveryStore::flush`]. It changes no entry, also if it fails or
+    /// the process is killed. The result names, in words, the places that may still have copies.
+    fn scrub(&self) -> StoreFuture<Vec<String>> {
+        let remains = "the files of the store, which cannot remove deleted messages from them";
+        Box::pin(std::future::ready(Ok(vec![remains.to_owned()])))
+    }
 }
 
 /// A message as the store keeps it: unchanged, before any binding maps it. So a changed

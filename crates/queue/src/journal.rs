@@ -516,4 +516,16 @@ impl Store for Journal {
         };
         keys.into_iter().filter(waits).collect()
     }
+
+    fn scrub(&self) -> StoreFuture<Vec<String>> {
+        let (answer, result) = oneshot::channel();
+        let mut state = self.shared.lock();
+        if state.closing || state.closed {
+            return ready(Err(StoreError::Closed));
+        }
+        state.scrubs.push(answer);
+        drop(state);
+        self.shared.wake();
+        answered(result)
+    }
 }

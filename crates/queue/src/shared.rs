@@ -105,6 +105,8 @@ pub(crate) struct JournalState {
     pub(crate) index: JournalIndex,
     pub(crate) retained: RetainedTimes,
     pub(crate) requests: VecDeque<WriteRequest>,
+    /// The callers of `scrub` that the writer does not know yet.
+    pub(crate) scrubs: Vec<Responder<Vec<String>>>,
     /// From which message on the puts of a source session may wait, and for how long.
     pub(crate) put_delays: BTreeMap<Name, (MessageId, Duration)>,
     pub(crate) delayed: DelayedPuts,
@@ -170,6 +172,7 @@ impl JournalShared {
                 index,
                 retained: RetainedTimes::read(&*disk, &layout),
                 requests: VecDeque::new(),
+                scrubs: Vec::new(),
                 put_delays: BTreeMap::new(),
                 delayed: DelayedPuts::default(),
                 pending: Vec::new(),

@@ -175,6 +175,7 @@ impl JournalWriter {
             self.options = budget.fit(self.shared.options);
             self.compaction.may_be_due = true;
         }
+        self.compaction.take_scrubs(&mut state.scrubs);
         let closing = state.closing;
         let is_due = |at: Duration| closing || at <= self.now;
         let settles = state.settles_due_at(&self.options, self.now);
@@ -364,7 +365,10 @@ impl Drop for CloseGuard {
     fn drop(&mut self) {
         let mut state = self.0.lock();
         state.closed = true;
-        let unanswered = std::mem::take(&mut state.requests);
+        let unanswered = (
+            std::mem::take(&mut state.requests),
+            std::mem::take(&mut state.scrubs),
+        );
         drop(state);
         // This also drops their answer channels, which the callers see as "closed".
         drop(unanswered);

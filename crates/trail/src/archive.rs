@@ -1,6 +1,7 @@
 //! The archive: each received message as it came, in the blocks and the storages of the trail. For
 //! the design see `docs/adr/0061-the-archive-and-resend.md`.
 
+mod erase;
 mod scan;
 
 use std::io;
@@ -9,6 +10,7 @@ use std::time::Instant;
 
 use bridge_core::{Clock, MemoryBudget, Name, StoredMessage, Timestamp};
 
+pub use self::erase::ErasedPart;
 pub use self::scan::{ArchiveBlock, ArchiveQuery, ArchiveScan};
 use crate::audit::AuditOptions;
 use crate::block::messages::ReceiveKind;
@@ -48,6 +50,7 @@ impl Archive {
             is_archive: true,
             ..AuditOptions::default()
         };
+        storage.recover()?;
         let writer = TrailWriter::open(storage.clone(), limits, audit, clock.wall())?;
         let (recorder, thread) = TrailThread::start("archive", writer, storage.is_shared(), clock)?;
         recorder.limit_memory(memory);

@@ -3,7 +3,8 @@
 //! The catalog is replaced when a segment begins, is finished or is deleted. It has no summary of
 //! the segment that still grows. A file that it does not list belongs to the trail nevertheless, so
 //! a folder without a catalog can be read. An empty file `NUMBER.off` says that the bridge ran
-//! without a trail after this segment. The file `reserve` only holds space.
+//! without a trail after this segment. The file `reserve` only holds space. The file `replacement`
+//! has new blocks of the archive while they are written over the old ones.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};
@@ -13,16 +14,17 @@ use std::path::{Path, PathBuf};
 use std::{fmt, io};
 
 use bridge_core::Timestamp;
-use bridge_core::codec::{ByteReader, DecodeError, put_short, put_varint};
+use bridge_core::codec::{ByteReader, DecodeError, put_long, put_short, put_varint};
 
 use crate::segment::HEADER;
-use crate::storage::{TrailCatalog, TrailSegment, TrailStorage};
+use crate::storage::{BlockReplacement, TrailCatalog, TrailSegment, TrailStorage};
 use crate::summary::SegmentSummary;
 
 /// The same permissions as for the journal: other users of the machine must not read the messages.
 const FILE_MODE: u32 = 0o640;
 const CATALOG: &str = "catalog";
 const RESERVE: &str = "reserve";
+const REPLACEMENT: &str = "replacement";
 /// Room for the block that waits on a full disk, the record of a deletion, and a new catalog.
 const RESERVE_BYTES: u64 = 128 << 10;
 const CATALOG_MAGIC: &[u8; 8] = b"BRDGTRC1";
@@ -110,6 +112,45 @@ impl TrailFolder {
         change(&mut catalog);
         self.create_folder()?;
         bridge_files::replace(&self.0.join(CATALOG), &catalog.encode())
+    }
+
+    /// The first half of [`TrailStorage::replace`]. From now on, a torn write of a block can be repeated.
+    pub(crate) fn prepare(&self, number: u64, blocks: &[BlockReplacement]) -> io::Result<()> {
+        let mut out = Vec::new();
+        put_varint(&mut out, number);
+        for block in blocks {
+            put_varint(&mut out, block.at);
+            put_long(&mut out, &block.bytes);
+        }
+        out.extend_from_slice(&crc32c::crc32c(&out).to_le_bytes());
+        let mut options = OpenOptions::new();
+        let mut file = self.create_file(&self.0.join(REPLACEMENT), options.create_new(true))?;
+        let written = file.write_all(&out).and_then(|()| file.sync_data());
+        (written.and_then(|()| File::open(&self.0)?.sync_all())).inspect_err(|_| {
+            // No block has changed. If the file stays, `recover` removes it or completes it.
+            let _ = fs::remove_file(self.0.join(REPLACEMENT));
+        })
+    }
+
+    /// Writes the blocks of the file `replacement` into their segment. An incomplete file has changed
+    /// no block yet, and is ignored.
+    fn write_blocks(&self, replacement: &[u8]) -> io::Result<()> {
+        let Some((bytes, _)) = (replacement.split_last_chunk()).filter(|(bytes, sum)| {
+            !bytes.is_empty() && crc32c::crc32c(bytes).to_le_bytes() == **sum
+        }) else {
+            return Ok(());
+        };
+        let mut reader = ByteReader::new(bytes);
+        let path = self.path(reader.varint().map_err(io::Error::other)?);
+        // The retention may have deleted the segment.
+        let Some(file) = existing(OpenOptions::new().write(true).open(path))? else {
+            return Ok(());
+        };
+        while !reader.is_empty() {
+            let at = reader.varint().map_err(io::Error::other)?;
+            file.write_all_at(reader.long().map_err(io::Error::other)?, at)?;
+        }
+        file.sync_data()
     }
 
     fn create_folder(&self) -> io::Result<()> {
@@ -203,6 +244,22 @@ impl TrailStorage for TrailFolder {
         existing(fs::remove_file(self.off_marker(number)))?;
         // On a full disk, there is room for the catalog only now.
         unlisted.or_else(|_| unlist())
+    }
+
+    fn replace(&self, number: u64, blocks: &[BlockReplacement]) -> io::Result<()> {
+        // Only the process that has locked the data folder gets here, so no block has changed.
+        self.prepare(number, blocks)?;
+        self.recover()
+    }
+
+    fn recover(&self) -> io::Result<()> {
+        let path = self.0.join(REPLACEMENT);
+        let Some(replacement) = existing(fs::read(&path))? else {
+            return Ok(());
+        };
+        self.write_blocks(&replacement)?;
+        fs::remove_file(path)?;
+        File::open(&self.0)?.sync_all()
     }
 
     fn take_reserve(&self) {

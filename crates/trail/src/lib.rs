@@ -49,7 +49,7 @@ use std::time::Instant;
 use bridge_core::{Clock, Message, Timestamp};
 use tracing::warn;
 
-pub use self::archive::{Archive, ArchiveBlock, ArchiveQuery, ArchiveScan};
+pub use self::archive::{Archive, ArchiveBlock, ArchiveQuery, ArchiveScan, ErasedPart};
 pub use self::audit::AuditOptions;
 pub use self::block::messages::{ArchivedMessage, ReceiveKind};
 pub use self::chain::{ChainHash, InvalidChainHash};
@@ -70,7 +70,9 @@ pub use self::settings::{ArchiveSection, AuditSettings, CheckpointSettings, Trai
 pub use self::signing::{Checkpoint, SigningKey, TrailKeyError, VerifyingKey};
 use self::spool::SpoolWriter;
 pub use self::spool::offline_action_files;
-pub use self::storage::{ReplicaProgress, TrailCatalog, TrailSegment, TrailStorage};
+pub use self::storage::{
+    BlockReplacement, ReplicaProgress, TrailCatalog, TrailSegment, TrailStorage,
+};
 pub use self::summary::SegmentSummary;
 pub use self::text::TextSearch;
 pub use self::verify::{IntegrityError, IntegrityErrorKind, VerifyOptions, VerifyReport, verify};

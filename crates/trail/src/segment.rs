@@ -21,7 +21,7 @@ use crate::block::{SIGNED, TrailBlock};
 use crate::chain::ChainHash;
 use crate::gap::{GapCause, TrailGap};
 use crate::signing::{SigningKey, VerifyingKey};
-use crate::storage::{TrailSegment, TrailStorage};
+use crate::storage::{BlockReplacement, TrailSegment, TrailStorage};
 use crate::summary::SegmentSummary;
 
 const MAGIC: &[u8; 8] = b"BRDGTRL2";
@@ -53,12 +53,16 @@ pub(crate) fn header(number: u64, chain: ChainHash, gap: Option<&TrailGap>) -> V
 
 /// The bytes of a block that follows `before`, and its chain.
 pub(crate) fn frame(before: ChainHash, body: &[u8]) -> io::Result<(Vec<u8>, ChainHash)> {
-    let length = u32::try_from(body.len()).map_err(io::Error::other)?;
     let chain = before.extend(body);
+    Ok((frame_with(chain, body)?, chain))
+}
+
+fn frame_with(chain: ChainHash, body: &[u8]) -> io::Result<Vec<u8>> {
+    let length = u32::try_from(body.len()).map_err(io::Error::other)?;
     let sum = crc32c::crc32c(body).to_le_bytes();
     let front = [&length.to_le_bytes()[..], &chain.0, &sum].concat();
     let sum = crc32c::crc32c(&front).to_le_bytes();
-    Ok(([&front[..], &sum, body].concat(), chain))
+    Ok([&front[..], &sum, body].concat())
 }
 
 /// Adds a signature to the body of a block that follows `before`. Through `before`, it covers all
@@ -211,8 +215,41 @@ impl<'a> BlockReader<'a> {
         })
     }
 
+    /// The body of the block that [`BlockReader::next`] has just found.
+    pub(crate) fn body(&self) -> &[u8] {
+        self.in_window(self.body)
+    }
+
+    /// What replaces the block that [`BlockReader::next`] has just found. `body` has the length of
+    /// the old one. The block keeps its chain, which nobody verifies in the archive.
+    pub(crate) fn replacement(
+        &self,
+        chain: ChainHash,
+        body: &[u8],
+    ) -> io::Result<BlockReplacement> {
+        let mut old_prefix = frame_with(chain, self.body())?;
+        old_prefix.truncate(BLOCK_PREFIX);
+        old_prefix.shrink_to_fit();
+        Ok(BlockReplacement {
+            at: self.body.0 - BLOCK_PREFIX as u64,
+            old_prefix,
+            bytes: frame_with(chain, body)?,
+        })
+    }
+
     /// Finds the next block.
     pub(crate) fn next(&mut self) -> io::Result<NextBlock> {
+        match self.read_next()? {
+            // The window may have a part of a block from before it was replaced.
+            NextBlock::Damaged { at } => {
+                (self.at, self.window) = (at, (0, Vec::new()));
+                self.read_next()
+            }
+            found => Ok(found),
+        }
+    }
+
+    fn read_next(&mut self) -> io::Result<NextBlock> {
         let at = self.at;
         let left = usize::try_from(self.length.saturating_sub(at)).unwrap_or(usize::MAX);
         if left == 0 {

@@ -1,7 +1,8 @@
 //! The contract between the trail and the place where its bytes are kept: a folder or a database.
 //!
 //! A trail consists of segments. A segment is a sequence of bytes that only grows, and the storage
-//! does not look into it. The segments of one writer form a chain. A folder has one chain. A
+//! does not look into it. Only in the archive can a block be replaced, by one of the same length.
+//! The segments of one writer form a chain. A folder has one chain. A
 //! database has one for each process that has written to it.
 
 use std::collections::BTreeMap;
@@ -56,6 +57,21 @@ pub trait TrailStorage: Send + Sync + fmt::Debug + fmt::Display {
     /// The storage cannot be written.
     fn delete(&self, number: u64, until: Option<Timestamp>) -> io::Result<()>;
 
+    /// Durably replaces blocks of a segment, also while its writer appends to it. After an error or
+    /// a crash, and [`TrailStorage::recover`], each block is the old one or the new one.
+    ///
+    /// # Errors
+    /// The storage cannot be written, or somebody else has replaced one of the blocks.
+    fn replace(&self, number: u64, blocks: &[BlockReplacement]) -> io::Result<()>;
+
+    /// Completes a [`TrailStorage::replace`] that was interrupted. Nobody else may call either now.
+    ///
+    /// # Errors
+    /// The storage cannot be written.
+    fn recover(&self) -> io::Result<()> {
+        Ok(())
+    }
+
     /// Sets some space aside, so that a deletion can be recorded on a full disk. It may be less than
     /// intended, or nothing.
     fn take_reserve(&self) {}
@@ -85,6 +101,17 @@ pub trait TrailStorage: Send + Sync + fmt::Debug + fmt::Display {
         let _ = (number, age);
         Ok(())
     }
+}
+
+/// New bytes for one block. They have the length of the old ones.
+#[derive(Debug, Clone)]
+pub struct BlockReplacement {
+    /// The position of the block in its segment.
+    pub at: u64,
+    /// The first bytes of the old block. They contain its checksum.
+    pub old_prefix: Vec<u8>,
+    /// The new block.
+    pub bytes: Vec<u8>,
 }
 
 /// The segments that a trail should have. The catalog lets a search skip segments and name missing

@@ -314,6 +314,10 @@ pub trait QueueDatabase: Send + Sync + fmt::Debug + fmt::Display {
         block: u64,
     ) -> BoxFuture<'a, Result<(), TransactionError>>;
 
+    /// Deletes the messages that no binding has any more from the blocks of all owners of this
+    /// bridge. It takes several transactions, and needs no lease: nobody reads these rows again.
+    fn scrub<'a>(&'a self, owner: &'a QueueOwner) -> BoxFuture<'a, Result<(), StoreError>>;
+
     /// Carries out a batch.
     fn commit<'a>(
         &'a self,

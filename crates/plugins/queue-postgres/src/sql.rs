@@ -6,6 +6,7 @@ mod peers;
 mod progress;
 mod replicas;
 mod schema;
+mod scrub;
 mod trail;
 
 use std::collections::{BTreeMap, HashMap};
@@ -702,6 +703,10 @@ impl QueueDatabase for PostgresDatabase {
                 Ok(())
             }),
         )
+    }
+
+    fn scrub<'a>(&'a self, owner: &'a QueueOwner) -> BoxFuture<'a, Result<(), StoreError>> {
+        Box::pin(self.scrub_blocks(&owner.bridge))
     }
 
     fn commit<'a>(

@@ -713,6 +713,18 @@ impl Store for SharedStore {
     fn bindings(&self) -> Vec<BindingKey> {
         self.shared.state().bindings()
     }
+
+    fn scrub(&self) -> StoreFuture<Vec<String>> {
+        let shared = self.shared.clone();
+        self.run(async move {
+            shared.database.scrub(&shared.owner()).await?;
+            Ok(vec![
+                "PostgreSQL's own files: the deleted rows until a VACUUM FULL, its write-ahead log \
+                 and its backups"
+                    .to_owned(),
+            ])
+        })
+    }
 }
 
 /// The permit of the lease. It is withheld until this process owns the queues and the bindings know

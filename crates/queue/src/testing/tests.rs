@@ -13,6 +13,7 @@ mod format;
 mod missing;
 mod pipeline;
 mod random;
+mod scrub;
 mod space;
 mod steps;
 mod strays;

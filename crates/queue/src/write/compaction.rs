@@ -1,6 +1,8 @@
 //! Frees disk space. Segments that are not needed any more are deleted. If little of a segment is
 //! still needed, that part is copied forward in small steps, so that a dead letter that stays for a
-//! month does not keep a whole segment on disk.
+//! month does not keep a whole segment on disk. A [`scrub`] uses the same copy.
+
+mod scrub;
 
 use std::collections::BTreeSet;
 use std::io;
@@ -10,6 +12,7 @@ use std::time::Duration;
 use bridge_core::{Placement, StoreError};
 use tracing::warn;
 
+use self::scrub::Scrub;
 use crate::format::frame::{JournalFrame, RecordKind};
 use crate::format::record::{
     JournalRecord, MessageHead, SeqRange, encode_dead_letter_move, encode_deferral, encode_delete,
@@ -40,6 +43,7 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(32);
 #[derive(Debug)]
 pub(crate) struct Compaction {
     copying: Option<SegmentCopy>,
+    scrub: Option<Scrub>,
     /// Segments with unreadable entries. They are not copied.
     stuck: BTreeSet<u32>,
     /// The end of the pause after a failure.
@@ -56,6 +60,7 @@ impl Compaction {
     pub(crate) const fn new() -> Self {
         Self {
             copying: None,
+            scrub: None,
             stuck: BTreeSet::new(),
             not_before: None,
             retry_delay: None,
@@ -126,6 +131,7 @@ impl JournalWriter {
         let state = self.shared.lock();
         let dead = state.index.segments.count_dead();
         let wanted = self.compaction.copying.is_some()
+            || self.compaction.scrub.is_some()
             || dead * options.segment_bytes > options.slack_bytes
             || (dead > 0 && (!busy || state.stats.full))
             || ends_early(&state)
@@ -176,6 +182,7 @@ impl JournalWriter {
             Ok(()) => self.compaction.retry_delay = None,
             Err(error) => {
                 self.compaction.copying = None;
+                self.compaction.end_scrub(&Err(error.clone()));
                 let pause = self.compaction.back_off(self.now);
                 warn!(
                     event = "journal_not_tidied",
@@ -195,6 +202,9 @@ impl JournalWriter {
         }
         if self.compaction.copying.is_none() {
             self.choose_segment()?;
+        }
+        if self.compaction.copying.is_none() {
+            self.scrub_step()?;
         }
         self.copy_next_frames()?;
         self.retire_dead()
@@ -262,13 +272,21 @@ impl JournalWriter {
 
     /// Begins to copy a segment if too many bytes are unneeded.
     fn choose_segment(&mut self) -> Result<(), StoreError> {
-        let state = self.shared.lock();
-        let Some(victim) = self.candidate(&state) else {
-            return Ok(());
-        };
+        let victim = self.candidate(&self.shared.lock()).cloned();
+        if let Some(victim) = victim {
+            self.compaction.copying = Some(self.list_frames(&victim, |_, _| {})?);
+        }
+        Ok(())
+    }
+
+    /// Prepares the copy of a segment. `visit` sees each frame.
+    fn list_frames(
+        &self,
+        victim: &SegmentState,
+        mut visit: impl FnMut(FrameLocation, &JournalFrame<'_>),
+    ) -> Result<SegmentCopy, StoreError> {
         let (id, first_seq, salt) = (victim.id, victim.first_seq, victim.salt);
         let limit = victim.numbers().end;
-        drop(state);
         let path = self.shared.layout.segment(first_seq);
         let failed = |error| unreadable(&path, &error);
         let mut window = SegmentBuffer::open(&*self.shared.disk, &path).map_err(failed)?;
@@ -282,22 +300,23 @@ impl JournalWriter {
                     return;
                 };
                 if let (Ok(offset), Ok(len)) = (u32::try_from(at), u32::try_from(frame.len)) {
-                    frames.push(FrameLocation {
+                    let location = FrameLocation {
                         segment: id,
                         offset,
                         len,
-                    });
+                    };
+                    visit(location, &frame);
+                    frames.push(location);
                 }
             },
         )
         .map_err(failed)?;
-        self.compaction.copying = Some(SegmentCopy {
+        Ok(SegmentCopy {
             id,
             window,
             frames,
             done: 0,
-        });
-        Ok(())
+        })
     }
 
     /// Copies the part that is still needed of the next frames.

@@ -34,6 +34,12 @@ impl StoreUnderTest for OnDisk {
         self.journal = Some(open(&self.folder));
         true
     }
+
+    fn raw_bytes(&self) -> Option<Vec<u8>> {
+        let files = self.folder.path().join("journal").read_dir().unwrap();
+        let contents = files.map(|file| std::fs::read(file.unwrap().path()).unwrap());
+        Some(contents.flatten().collect())
+    }
 }
 
 bridge_testkit::store_conformance_tests!(on_disk());

@@ -308,6 +308,10 @@ impl Store for BindingQueues {
         let names: BTreeSet<_> = stored.iter().map(|key| self.name_of(key)).collect();
         names.into_iter().collect()
     }
+
+    fn scrub(&self) -> StoreFuture<Vec<String>> {
+        self.store.scrub()
+    }
 }
 
 const fn binding_of(change: &mut Move) -> &mut BindingKey {

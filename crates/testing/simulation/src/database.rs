@@ -343,6 +343,11 @@ impl QueueDatabase for DatabaseLine {
         Box::pin(self.transaction(owner, move |tables| tables.drop_block(block)))
     }
 
+    fn scrub<'a>(&'a self, _: &'a QueueOwner) -> BoxFuture<'a, Result<(), StoreError>> {
+        // No entry changes, and no world looks at the rows of messages that have left.
+        Box::pin(std::future::ready(Ok(())))
+    }
+
     fn commit<'a>(
         &'a self,
         owner: &'a QueueOwner,

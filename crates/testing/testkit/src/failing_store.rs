@@ -283,4 +283,8 @@ impl<S: Store> Store for FailingStore<S> {
     fn bindings(&self) -> Vec<BindingKey> {
         self.store.bindings()
     }
+
+    fn scrub(&self) -> StoreFuture<Vec<String>> {
+        self.store.scrub()
+    }
 }

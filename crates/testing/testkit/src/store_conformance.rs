@@ -39,6 +39,11 @@ pub trait StoreUnderTest {
     fn set_failing(&mut self, _failing: bool) -> bool {
         false
     }
+
+    /// The bytes of all files or rows of the store, read without its help. `None` if it has none.
+    fn raw_bytes(&self) -> Option<Vec<u8>> {
+        None
+    }
 }
 
 /// Calls the macro `$do` with the arguments and the names of all requirements.
@@ -66,6 +71,7 @@ macro_rules! each_store_requirement {
             dead_letters_are_found_and_counted_by_reason_and_time
             i21_what_leaves_the_dead_letters_is_counted_no_more
             every_binding_with_something_waiting_is_listed
+            a_scrub_removes_the_messages_that_have_left_and_changes_no_entry
             nothing_overtakes_a_failure
             i07_what_was_acknowledged_is_there_after_reopening
         }
@@ -192,6 +198,48 @@ pub fn a_settle_takes_effect_at_once(test: &mut dyn StoreUnderTest) {
     assert_eq!(seqs(store, View::Queue), [all[0], all[3]]);
     assert_eq!(seqs(store, View::Deferred), []);
     block_on(store.flush()).unwrap();
+}
+
+/// Messages leave in every possible way. One that another binding still has stays.
+pub fn a_scrub_removes_the_messages_that_have_left_and_changes_no_entry(
+    test: &mut dyn StoreUnderTest,
+) {
+    let store = test.store();
+    let at = |number| put(store, number);
+    let (_queued, deferred, letter, redriven) = (at(b'A'), at(b'B'), at(b'C'), at(b'D'));
+    let shared = block_on(store.put(message(b'E'), vec![queue("a"), queue("b")])).unwrap();
+    let (settled, was_deferred, deleted, was_redriven) = (at(b'V'), at(b'W'), at(b'X'), at(b'Y'));
+    for seq in [deferred, was_deferred] {
+        done(store, defer(seq, 1));
+    }
+    for seq in [letter, redriven, deleted, was_redriven] {
+        done(store, dead(seq));
+    }
+    done(store, redrive(redriven, 1));
+    let was_redriven = done(store, redrive(was_redriven, 2));
+    done(store, delete(deleted));
+    store.settle(&key("a"), &[shared, settled, was_deferred, was_redriven]);
+    block_on(store.flush()).unwrap();
+    let entries = |store: &dyn Store| {
+        let views = [View::Queue, View::Deferred, View::DeadLetters];
+        let pages = views.map(|view| [read(store, "a", view), read(store, "b", view)]);
+        let entries = pages.into_iter().flatten().flatten();
+        let facts = entries.map(|it| (it.seq, it.message.unwrap(), it.deferred, it.dead_letter));
+        facts.collect::<Vec<_>>()
+    };
+    let before = entries(store);
+    assert_eq!(before.len(), 5);
+
+    block_on(store.scrub()).unwrap();
+    assert_eq!(entries(store), before);
+    if let Some(bytes) = test.raw_bytes() {
+        let is_there = |letter: &u8| bytes.windows(11).any(|part| part == [*letter; 11]);
+        let found: Vec<_> = (b'A'..=b'Z').filter(is_there).collect();
+        assert_eq!(String::from_utf8_lossy(&found), "ABCDE");
+    }
+    if test.reopen() {
+        assert_eq!(entries(test.store()), before);
+    }
 }
 
 /// A dead letter stays until an operator redrives or deletes it.

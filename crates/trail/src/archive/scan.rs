@@ -69,9 +69,16 @@ struct ListedBlock {
 // === impl ArchiveQuery ===
 
 impl ArchiveQuery {
-    fn overlaps(&self, (earliest, latest): (Timestamp, Timestamp)) -> bool {
+    pub(super) fn overlaps(&self, (earliest, latest): (Timestamp, Timestamp)) -> bool {
         self.since.is_none_or(|since| latest >= since)
             && self.until.is_none_or(|until| earliest < until)
+    }
+
+    /// Whether a segment may have messages of the period.
+    pub(super) fn may_be_in(&self, segment: &TrailSegment) -> bool {
+        let summary = segment.summary.filter(|summary| summary.damaged == 0);
+        let span = summary.and_then(|summary| summary.span);
+        !segment.is_missing && span.is_none_or(|span| self.overlaps(span))
     }
 
     /// Whether something between these positions is still to come.
@@ -91,11 +98,7 @@ impl ArchiveQuery {
 impl<'a> ArchiveScan<'a> {
     pub(super) fn new(storage: &'a dyn TrailStorage, query: &'a ArchiveQuery) -> io::Result<Self> {
         let mut unlisted = storage.catalog()?.segments;
-        unlisted.retain(|segment| {
-            let summary = segment.summary.filter(|summary| summary.damaged == 0);
-            let span = summary.and_then(|summary| summary.span);
-            !segment.is_missing && span.is_none_or(|span| query.overlaps(span))
-        });
+        unlisted.retain(|segment| query.may_be_in(segment));
         let total_bytes = unlisted.iter().map(|segment| segment.length).sum();
         unlisted.retain(|segment| query.is_ahead(bounds(segment)));
         if query.oldest_first {

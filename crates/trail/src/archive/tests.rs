@@ -1,3 +1,5 @@
+mod erase;
+
 use std::fs;
 use std::time::Duration;
 
@@ -23,7 +25,10 @@ struct Site {
 
 impl Site {
     fn new(limits: TrailRetention) -> Self {
-        let folder = tempfile::tempdir().unwrap();
+        Self::in_folder(tempfile::tempdir().unwrap(), limits)
+    }
+
+    fn in_folder(folder: TempDir, limits: TrailRetention) -> Self {
         let clock = Arc::new(ManualClock::new(Timestamp::from_millis(1_800_000_000_000)));
         let storage = Arc::new(TrailFolder::new(folder.path()));
         let (archive, thread) =

@@ -12,7 +12,7 @@ use foldhash::fast::RandomState;
 const MAX_COLUMN_BYTES: u64 = 272 << 20;
 /// Both are fast, and for our columns nearly as small as the best level.
 const DEFLATE_LEVEL: u8 = 3;
-const ZSTD_LEVEL: i32 = 1;
+pub(super) const ZSTD_LEVEL: i32 = 1;
 
 /// How a column is compressed.
 #[derive(Debug, Clone, Copy)]
@@ -34,20 +34,33 @@ impl Codec {
     pub(super) fn pack(self, out: &mut Vec<u8>, bytes: &[u8]) {
         let packed = match self {
             Self::Deflate => Some(miniz_oxide::deflate::compress_to_vec(bytes, DEFLATE_LEVEL)),
-            Self::Zstd => {
-                let mut packed = Vec::with_capacity(zstd_safe::compress_bound(bytes.len()));
-                let written = zstd_safe::compress(&mut packed, bytes, ZSTD_LEVEL);
-                written.ok().map(|_| packed)
-            }
+            Self::Zstd => zstd(bytes, ZSTD_LEVEL),
         };
         let packed = packed
             .as_deref()
             .filter(|it| it.len() < bytes.len() / 4 * 3);
-        let packed = packed.unwrap_or(bytes);
-        put_varint(out, bytes.len() as u64);
-        put_varint(out, packed.len() as u64);
-        out.extend_from_slice(packed);
+        put_column(out, bytes, packed.unwrap_or(bytes));
     }
+}
+
+/// The shortest form of a column with this level of Zstandard, however little it saves.
+pub(super) fn pack_tightly(bytes: &[u8], level: i32) -> Vec<u8> {
+    let packed = zstd(bytes, level).filter(|it| it.len() < bytes.len());
+    let mut out = Vec::new();
+    put_column(&mut out, bytes, packed.as_deref().unwrap_or(bytes));
+    out
+}
+
+fn zstd(bytes: &[u8], level: i32) -> Option<Vec<u8>> {
+    let mut packed = Vec::with_capacity(zstd_safe::compress_bound(bytes.len()));
+    let written = zstd_safe::compress(&mut packed, bytes, level);
+    written.ok().map(|_| packed)
+}
+
+fn put_column(out: &mut Vec<u8>, bytes: &[u8], packed: &[u8]) {
+    put_varint(out, bytes.len() as u64);
+    put_varint(out, packed.len() as u64);
+    out.extend_from_slice(packed);
 }
 
 impl<'a> CompressedBytes<'a> {

@@ -8,6 +8,9 @@
 //! | payloads | packed |
 //!
 //! The columns are compressed with Zstandard.
+//!
+//! An erased message keeps its place among the numbers, with the QoS 3, and has neither texts nor a
+//! payload. Zeros behind the columns keep the length of the block. So all positions stay valid.
 
 use bridge_core::codec::{
     ByteReader, DecodeError, decode_properties, encode_properties, put_long, put_short, put_varint,
@@ -16,7 +19,9 @@ use bridge_core::{
     Bytes, Message, MessageId, Name, Properties, QoS, StoredMessage, Timestamp, Topic,
 };
 
-use super::columns::{Codec, CompressedBytes, IdCompressor, put_difference, read_difference};
+use super::columns::{
+    Codec, CompressedBytes, IdCompressor, ZSTD_LEVEL, pack_tightly, put_difference, read_difference,
+};
 use super::records::BlockSummary;
 use crate::text::TextSearch;
 
@@ -31,6 +36,11 @@ const PROPERTIES: u8 = 0b1_0000;
 const UNPACKED: u8 = 0b10_0000;
 const REDELIVERED: u8 = 0b100_0000;
 const UNMARKED: u8 = 0b1000_0000;
+/// All flags of an erased message.
+const ERASED: u8 = 0b11;
+
+/// A block can compress worse without some of its messages. Then slower levels make it fit.
+const ERASE_LEVELS: [i32; 4] = [ZSTD_LEVEL, 6, 13, 19];
 
 /// How a message came to the bridge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,6 +88,8 @@ pub(crate) struct MessageColumns {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct MessageBlock<'a> {
     pub(crate) summary: BlockSummary,
+    /// The length of the columns, with the zeros behind them.
+    room: usize,
     numbers: CompressedBytes<'a>,
     texts: CompressedBytes<'a>,
     payloads: CompressedBytes<'a>,
@@ -146,8 +158,12 @@ impl MessageColumns {
 
 impl<'a> MessageBlock<'a> {
     pub(super) fn read(mut reader: ByteReader<'a>) -> Result<Self, DecodeError> {
+        let summary = BlockSummary::read(&mut reader)?;
+        let columns = reader.rest();
+        let mut reader = ByteReader::new(columns);
         Ok(Self {
-            summary: BlockSummary::read(&mut reader)?,
+            summary,
+            room: columns.len(),
             numbers: CompressedBytes::read(&mut reader)?,
             texts: CompressedBytes::read(&mut reader)?,
             payloads: CompressedBytes::read(&mut reader)?,
@@ -174,6 +190,9 @@ impl<'a> MessageBlock<'a> {
             let id = ids.read(&mut numbers, arrived)?;
             let received = Timestamp::from_millis(read_difference(&mut numbers, arrived)?);
             let (flags, length) = (numbers.u8()?, numbers.varint()?);
+            if flags == ERASED {
+                continue;
+            }
             let payload = payloads.bytes(usize::try_from(length).unwrap_or(usize::MAX))?;
             let (session, topic) = (texts.short()?, texts.long()?);
             let properties = match flags & PROPERTIES {
@@ -208,4 +227,84 @@ impl<'a> MessageBlock<'a> {
         }
         Ok(found)
     }
+
+    /// `body`, which is the body of this block, without the messages at the sorted positions
+    /// `erased`. It has the same length. `None` if the other messages do not fit into that.
+    pub(crate) fn without(
+        &self,
+        body: &[u8],
+        erased: &[usize],
+    ) -> Result<Option<Vec<u8>>, DecodeError> {
+        let columns = self.columns_without(erased)?;
+        let mut packed = columns.each_ref().map(|_| None::<Vec<u8>>);
+        for level in ERASE_LEVELS {
+            for (column, shortest) in columns.iter().zip(&mut packed) {
+                let candidates = shortest.take().into_iter();
+                let candidates = candidates.chain([pack_tightly(column, level)]);
+                *shortest = candidates.min_by_key(Vec::len);
+            }
+            if packed.iter().flatten().map(Vec::len).sum::<usize>() <= self.room {
+                let mut new = body.to_vec();
+                new.truncate(body.len().saturating_sub(self.room));
+                new.extend(packed.into_iter().flatten().flatten());
+                new.resize(body.len(), 0);
+                return Ok(Some(new));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Copies the bytes of the other messages as they are.
+    fn columns_without(&self, erased: &[usize]) -> Result<[Vec<u8>; 3], DecodeError> {
+        let unpack = |column: CompressedBytes<'a>| column.unpack(Codec::Zstd);
+        let old = [
+            unpack(self.numbers)?,
+            unpack(self.texts)?,
+            unpack(self.payloads)?,
+        ];
+        let [mut numbers, mut texts, mut payloads] = old.each_ref().map(|it| &**it);
+        let [mut new_numbers, mut new_texts, mut new_payloads] = [const { Vec::new() }; 3];
+        let mut ids = IdCompressor::default();
+        for at in 0..self.summary.records {
+            let (times_and_id, _) = take(&mut numbers, |it| {
+                it.varint()?;
+                ids.read(it, 0)?;
+                it.varint()
+            })?;
+            new_numbers.extend_from_slice(times_and_id);
+            let (rest, (flags, length)) = take(&mut numbers, |it| Ok((it.u8()?, it.varint()?)))?;
+            let length = usize::try_from(length).unwrap_or(usize::MAX);
+            let (payload, _) = take(&mut payloads, |it| it.bytes(length))?;
+            let (text, ()) = take(&mut texts, |it| {
+                if flags != ERASED {
+                    it.short()?;
+                    it.long()?;
+                }
+                if flags & PROPERTIES != 0 {
+                    decode_properties(it)?;
+                }
+                Ok(())
+            })?;
+            if erased.binary_search(&at).is_ok() {
+                new_numbers.extend([ERASED, 0]);
+            } else {
+                new_numbers.extend_from_slice(rest);
+                new_texts.extend_from_slice(text);
+                new_payloads.extend_from_slice(payload);
+            }
+        }
+        Ok([new_numbers, new_texts, new_payloads])
+    }
+}
+
+/// Reads from the beginning of `column`, and moves it on. Returns the bytes that were read too.
+fn take<'a, T>(
+    column: &mut &'a [u8],
+    read: impl FnOnce(&mut ByteReader<'a>) -> Result<T, DecodeError>,
+) -> Result<(&'a [u8], T), DecodeError> {
+    let mut reader = ByteReader::new(column);
+    let value = read(&mut reader)?;
+    let (taken, rest) = column.split_at(column.len() - reader.rest().len());
+    *column = rest;
+    Ok((taken, value))
 }

@@ -457,6 +457,9 @@ impl TrailStorage for TwoChainStorage {
         }
         self.folder.append(number, bytes, summary)
     }
+    fn replace(&self, _: u64, _: &[crate::BlockReplacement]) -> io::Result<()> {
+        unreachable!("the trail is never rewritten")
+    }
     fn release_reserve(&self) -> bool {
         self.folder.release_reserve()
     }

@@ -185,12 +185,7 @@ async fn list_block(
     let mut messages = BTreeMap::new();
     for row in &rows {
         let (number, names): (_, &str) = (unsigned(row.try_get(0)?), row.try_get(2)?);
-        let waits = |name: &&str| {
-            let before = done
-                .get(*name)
-                .and_then(|done| done.range(..=number).next_back());
-            before.is_none_or(|(_, end)| *end < number)
-        };
+        let waits = |name: &&str| !done.contains(name, number);
         let bindings: Vec<_> = names.split(' ').filter(waits).flat_map(keys).collect();
         if !bindings.is_empty() {
             messages.insert(number, (size_of(row.try_get(1)?), bindings));
@@ -199,12 +194,23 @@ async fn list_block(
     Ok(WaitingInBlock { replica, messages })
 }
 
-/// For each binding, the ranges of `numbers` that have left `block`: their first and last number.
-async fn settled(
+/// For each binding, the ranges that have left a block: their first and last number.
+pub(super) struct SettledRanges(HashMap<String, BTreeMap<u64, u64>>);
+
+impl SettledRanges {
+    pub(super) fn contains(&self, binding: &str, number: u64) -> bool {
+        let ranges = self.0.get(binding);
+        let before = ranges.and_then(|ranges| ranges.range(..=number).next_back());
+        before.is_some_and(|(_, last)| *last >= number)
+    }
+}
+
+/// The ranges of `numbers` that have left `block`.
+pub(super) async fn settled(
     client: &Client,
     block: u64,
     numbers: RangeInclusive<u64>,
-) -> Result<HashMap<String, BTreeMap<u64, u64>>, Error> {
+) -> Result<SettledRanges, Error> {
     // Ranges may overlap, so each one ends where any earlier one does, if that is later.
     let statement = format!(
         "SELECT binding, first, max(last) OVER (PARTITION BY binding ORDER BY first) \
@@ -217,5 +223,5 @@ async fn settled(
         let (first, last) = (unsigned(row.try_get(1)?), unsigned(row.try_get(2)?));
         done.entry(row.try_get(0)?).or_default().insert(first, last);
     }
-    Ok(done)
+    Ok(SettledRanges(done))
 }

@@ -6,7 +6,9 @@ use std::{fmt, io};
 
 use bridge_core::Timestamp;
 use bridge_postgres::{Connection, PostgresSettings, cause};
-use bridge_trail::{ReplicaProgress, SegmentSummary, TrailCatalog, TrailSegment, TrailStorage};
+use bridge_trail::{
+    BlockReplacement, ReplicaProgress, SegmentSummary, TrailCatalog, TrailSegment, TrailStorage,
+};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::timeout;
@@ -14,7 +16,7 @@ use tokio_postgres::types::Type;
 use tokio_postgres::{Error, Row};
 
 use super::message::{time, timestamp};
-use super::{PostgresDatabase, SqlParameter, signed, unsigned};
+use super::{PostgresDatabase, SqlParameter, one, signed, unsigned};
 use crate::TRAIL_WRITER_SUFFIX;
 
 const ARCHIVE_SUFFIX: &str = "/archive";
@@ -292,6 +294,38 @@ impl TrailStorage for PostgresTrail {
             ],
         );
         deleted.map(drop)
+    }
+
+    fn replace(&self, number: u64, blocks: &[BlockReplacement]) -> io::Result<()> {
+        let positions: Vec<_> = blocks.iter().map(|block| signed(block.at)).collect();
+        let old: Vec<_> = blocks.iter().map(|it| it.old_prefix.as_slice()).collect();
+        let new: Vec<_> = blocks.iter().map(|block| block.bytes.as_slice()).collect();
+        // Another replica may erase other messages of the same block, which must not come back.
+        let rows = self.run(
+            time_for(new.iter().map(|bytes| bytes.len()).sum()),
+            "WITH replaced AS ( \
+                 UPDATE bridge_trail_block AS block SET bytes = new.bytes \
+                   FROM unnest($3, $4, $5) AS new (position, prefix, bytes) \
+                  WHERE bridge = $1 AND segment = $2 AND block.position = new.position \
+                    AND octet_length(block.bytes) = octet_length(new.bytes) \
+                    AND substring(block.bytes FOR octet_length(prefix)) = prefix RETURNING true) \
+             SELECT (SELECT count(*) FROM replaced) = cardinality($3) \
+               FROM bridge_trail_segment WHERE bridge = $1 AND number = $2",
+            &[
+                (&signed(number), Type::INT8),
+                (&positions, Type::INT8_ARRAY),
+                (&old, Type::BYTEA_ARRAY),
+                (&new, Type::BYTEA_ARRAY),
+            ],
+        )?;
+        match one(&rows, 0).map_err(|error| self.failure(&error))? {
+            Some(true) => Ok(()),
+            Some(false) => Err(io::Error::other(format!(
+                "another replica has changed {} meanwhile",
+                self.describe(number)
+            ))),
+            None => Err(io::ErrorKind::NotFound.into()),
+        }
     }
 
     fn describe(&self, number: u64) -> String {

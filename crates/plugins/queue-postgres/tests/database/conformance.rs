@@ -107,6 +107,16 @@ impl StoreUnderTest for UnderTest<'_> {
         self.sql(&format!("ALTER TABLE {from} RENAME TO {to}"));
         true
     }
+
+    fn raw_bytes(&self) -> Option<Vec<u8>> {
+        let payloads = self.sql(&format!(
+            "SELECT encode(payload, 'escape') FROM bridge_message \
+               JOIN bridge_block ON block = number >> 20 WHERE owner = '{}' \
+              UNION ALL SELECT encode(payload, 'escape') FROM bridge_kept WHERE bridge = '{}'",
+            self.owner.name, self.owner.bridge
+        ));
+        Some(payloads.into_bytes())
+    }
 }
 
 /// Two replicas of one bridge redrive the same dead letters at the same time.

@@ -7,5 +7,6 @@
     reason = "a failed unwrap or index fails the test"
 )]
 
+mod archive;
 mod conformance;
 mod rate;

@@ -36,6 +36,10 @@ impl StoreUnderTest for OnSimDisk {
         self.disk.set_capacity(failing.then_some(0));
         true
     }
+
+    fn raw_bytes(&self) -> Option<Vec<u8>> {
+        Some(self.disk.files().into_values().flatten().collect())
+    }
 }
 
 bridge_testkit::store_conformance_tests!(on_sim_disk());

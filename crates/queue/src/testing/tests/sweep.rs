@@ -37,7 +37,7 @@ impl Moment {
 }
 
 /// Runs a journal twice. Returns the operations of its disk, and what the model knew at which time.
-fn run(seed: u64) -> (Vec<DiskOp>, Vec<Moment>) {
+fn run(seed: u64, scrubs: bool) -> (Vec<DiskOp>, Vec<Moment>) {
     let mut random = SimRng::new(seed);
     let disk = SimDisk::default();
     disk.record();
@@ -51,7 +51,14 @@ fn run(seed: u64) -> (Vec<DiskOp>, Vec<Moment>) {
     for _ in 0..2 {
         let journal = Journal::open_on(Arc::new(disk.clone()), &folder(), options);
         let (journal, _) = journal.unwrap();
-        for _ in 0..16 {
+        let mut scrub = None;
+        for burst in 0..16 {
+            // A scrub runs beside four bursts, and has to end before the next one begins.
+            if scrubs && burst % 4 == 3 {
+                let earlier = scrub.take().map(block_on);
+                assert_eq!(earlier.unwrap_or(Ok(Vec::new())), Ok(Vec::new()));
+                scrub = Some(journal.scrub());
+            }
             model.burst(&journal, &mut random);
             moments.push(Moment::of(&model, &disk));
         }
@@ -133,21 +140,27 @@ fn check(found: &Found, before: &Moment, after: &Moment, what: &str) {
 
 #[test]
 fn i07_a_power_cut_behind_every_single_write_and_sync_loses_nothing_that_was_acknowledged() {
-    sweep(2);
+    sweep(2, false);
+}
+
+#[test]
+fn a_power_cut_behind_every_single_write_and_sync_of_a_scrub_changes_no_entry() {
+    sweep(2, true);
 }
 
 #[test]
 #[ignore = "long suite: it takes 9 runs"]
 fn i07_a_power_cut_behind_every_single_write_and_sync_loses_nothing_that_was_acknowledged_in_9_runs()
  {
-    sweep(9);
+    sweep(9, false);
+    sweep(9, true);
 }
 
 /// In each run, the power fails at every possible point.
-fn sweep(runs: u64) {
+fn sweep(runs: u64, scrubs: bool) {
     let mut points = 0;
     for seed in 0..runs {
-        let (operations, moments) = run(seed);
+        let (operations, moments) = run(seed, scrubs);
         let mut replay = DiskReplay::default();
         // Many operations do not change the result of a power cut, so reuse the last one.
         let mut latest: [Option<(Files, Found)>; 3] = Default::default();

@@ -256,6 +256,11 @@ impl Store for ReplicaQueues {
         let all: BTreeSet<_> = self.stores().flat_map(|store| store.bindings()).collect();
         all.into_iter().collect()
     }
+
+    fn scrub(&self) -> StoreFuture<Vec<String>> {
+        // This reaches the tables of all owners.
+        self.own.scrub()
+    }
 }
 
 impl Replicas for ReplicaQueues {

@@ -1,0 +1,96 @@
+//! Erasing from the archive that replicas share.
+
+use std::io;
+use std::ops::ControlFlow;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{
+    Clock as _, MemoryBudget, Message, MessageId, Name, StoredMessage, SystemClock, Topic,
+};
+use bridge_postgres::{DatabasePassword, PostgresSettings};
+use bridge_queue_postgres::PostgresTrail;
+use bridge_testkit::Postgres;
+use bridge_trail::{
+    Archive, ArchiveQuery, ArchivedMessage, ReceiveKind, TrailRetention, TrailThread,
+};
+use futures_executor::block_on;
+use tokio::runtime::Runtime;
+
+fn replica(server: &Postgres, name: &str) -> (Archive, TrailThread) {
+    let settings = PostgresSettings::parse(&server.url()).unwrap();
+    let settings = settings.with_password(DatabasePassword::File(server.password_file()));
+    let storage = PostgresTrail::archive(settings, "plant").unwrap();
+    let limits = TrailRetention {
+        keep: Duration::from_secs(86_400),
+        max_bytes: 1 << 30,
+    };
+    let storage = Arc::new(storage.written_by(name, name, None));
+    let clock = Arc::new(SystemClock::new());
+    Archive::open(storage, limits, MemoryBudget::default(), clock).unwrap()
+}
+
+/// Writes one block, which is too small to be compressed.
+fn write(archive: &Archive, payloads: &[&'static str]) {
+    for payload in payloads {
+        let (now, session) = (SystemClock::new().wall(), Name::parse("s").unwrap());
+        let message = Message::new(Topic::parse("t").unwrap(), *payload);
+        let stored = StoredMessage::new(MessageId::new(now, [1; 10]), session, now, message);
+        archive.keep(&stored, &stored.session, ReceiveKind::Published);
+    }
+    assert!(block_on(archive.flush()));
+}
+
+fn erase(archive: &Archive, mut selects: impl FnMut(&[u8]) -> bool) -> io::Result<()> {
+    let mut selects = |it: &ArchivedMessage| selects(&it.message.payload);
+    let mut go_on = |_| ControlFlow::Continue(());
+    archive.erase(&ArchiveQuery::default(), false, &mut selects, &mut go_on)
+}
+
+fn payloads(archive: &Archive) -> Vec<String> {
+    let (query, mut all) = (ArchiveQuery::default(), Vec::new());
+    let mut scan = archive.scan(&query).unwrap();
+    while let Some(block) = scan.next_block().unwrap() {
+        assert_eq!(block.gap, None);
+        let messages = block.messages.iter().map(|(_, it)| &it.message.payload);
+        all.extend(messages.map(|it| String::from_utf8_lossy(it).into_owned()));
+    }
+    all.sort();
+    all
+}
+
+#[test]
+fn a_replica_erases_from_the_open_segments_of_all_and_brings_back_nothing_that_another_has_erased()
+{
+    let runtime = Runtime::new().unwrap();
+    let server = runtime.block_on(Postgres::start());
+    let rows_with = |text: &str| {
+        let query = format!(
+            "SELECT count(*) FROM bridge_trail_block WHERE position('{text}' IN bytes) > 0"
+        );
+        runtime.block_on(server.sql(&query)).trim().to_owned()
+    };
+    let ((one, _first), (other, _second)) = (replica(&server, "one"), replica(&server, "other"));
+    write(&one, &["Ada Lovelace", "Niklaus Wirth"]);
+    write(&other, &["Ada Lovelace", "Grace Hopper", "Ken Thompson"]);
+    assert_eq!(rows_with("Ada Lovelace"), "2");
+    erase(&one, |it| it == b"Ada Lovelace").unwrap();
+    assert_eq!(rows_with("Ada Lovelace"), "0");
+    write(&other, &["Tony Hoare"]);
+
+    // The other replica replaces the block after this one has read it.
+    let raced = erase(&one, |it| {
+        let is_selected = it == b"Ken Thompson";
+        if is_selected {
+            erase(&other, |it| it == b"Grace Hopper").unwrap();
+        }
+        is_selected
+    });
+    assert!(raced.unwrap_err().to_string().contains("another replica"));
+    erase(&one, |it| it == b"Ken Thompson").unwrap();
+    assert_eq!(
+        [rows_with("Grace Hopper"), rows_with("Ken Thompson")],
+        ["0", "0"]
+    );
+    assert_eq!(payloads(&other), ["Niklaus Wirth", "Tony Hoare"]);
+}

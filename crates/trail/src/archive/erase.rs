@@ -1,0 +1,148 @@
+//! Erases messages from the archive. Each block that has one is replaced by a block of the same
+//! length without it, so the writer and all readers go on meanwhile (decision 78).
+
+use std::io;
+use std::ops::ControlFlow;
+
+use super::{Archive, ArchiveQuery};
+use crate::block::BlockContent;
+use crate::block::messages::ArchivedMessage;
+use crate::chain::ChainHash;
+use crate::segment::{BlockReader, NextBlock};
+use crate::storage::{BlockReplacement, TrailSegment, TrailStorage};
+
+/// Blocks are replaced together until they have this many bytes, because each call syncs the disk.
+const BATCH_BYTES: usize = 1 << 20;
+/// The progress is reported after this many messages at the latest.
+const BATCH_MESSAGES: u64 = 50_000;
+
+/// What [`Archive::erase`] has done in a part of the archive.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct ErasedPart {
+    /// How many messages it has looked at.
+    pub looked_at: u64,
+    /// How many of them are erased now, or would be in a dry run.
+    pub erased: u64,
+    /// How many selected messages stay, because their block would grow without them.
+    pub not_erased: u64,
+    /// How many blocks are damaged or incomplete, so that nobody knows their messages.
+    pub damaged: u64,
+}
+
+struct Eraser<'a> {
+    storage: &'a dyn TrailStorage,
+    query: &'a ArchiveQuery,
+    dry_run: bool,
+    selects: &'a mut dyn FnMut(&ArchivedMessage) -> bool,
+    report: &'a mut dyn FnMut(ErasedPart) -> ControlFlow<()>,
+    /// What is not reported yet, and its blocks.
+    part: ErasedPart,
+    blocks: Vec<BlockReplacement>,
+}
+
+impl Archive {
+    /// Erases the written messages in the period of `query` that have its text, and that `selects`
+    /// chooses. `report` gets the progress, and may end the work. Only one call at a time may erase in
+    /// a process. This call blocks the thread.
+    ///
+    /// # Errors
+    /// The archive is off, another process writes to its folder, or its storage fails. What was
+    /// reported is erased, and no other message is harmed.
+    pub fn erase(
+        &self,
+        query: &ArchiveQuery,
+        dry_run: bool,
+        selects: &mut dyn FnMut(&ArchivedMessage) -> bool,
+        report: &mut dyn FnMut(ErasedPart) -> ControlFlow<()>,
+    ) -> io::Result<()> {
+        let storage = self.storage.as_deref();
+        let storage = storage.ok_or_else(|| io::Error::other("the archive is off"))?;
+        if self.is_written && self.recorder.is_none() {
+            return Err(io::Error::other("another process writes the archive"));
+        }
+        if !dry_run {
+            storage.recover()?;
+        }
+        let mut eraser = Eraser {
+            storage,
+            query,
+            dry_run,
+            selects,
+            report,
+            part: ErasedPart::default(),
+            blocks: Vec::new(),
+        };
+        let segments = storage.catalog()?.segments;
+        let growing = segments.last().filter(|_| self.is_written);
+        for segment in segments.iter().filter(|it| query.may_be_in(it)) {
+            let may_grow = growing.is_some_and(|it| it.number == segment.number);
+            match eraser.erase_in(segment, may_grow) {
+                // The retention has deleted the segment.
+                Err(error) if error.kind() == io::ErrorKind::NotFound => eraser.blocks.clear(),
+                Ok(ControlFlow::Continue(())) => {}
+                ended => return ended.map(drop),
+            }
+        }
+        let _ = (eraser.report)(eraser.part);
+        Ok(())
+    }
+}
+
+impl Eraser<'_> {
+    fn erase_in(&mut self, segment: &TrailSegment, may_grow: bool) -> io::Result<ControlFlow<()>> {
+        let mut reader = BlockReader::open(self.storage, segment)?;
+        loop {
+            match reader.next()? {
+                NextBlock::Block { chain, .. } => self.erase_in_block(&reader, chain)?,
+                NextBlock::Unfinished { .. } if may_grow => {}
+                NextBlock::Damaged { .. } | NextBlock::Unfinished { .. } => self.part.damaged += 1,
+                NextBlock::End => return self.write(segment.number),
+            }
+            let bytes: usize = self.blocks.iter().map(|block| block.bytes.len()).sum();
+            if (bytes >= BATCH_BYTES || self.part.looked_at >= BATCH_MESSAGES)
+                && self.write(segment.number)?.is_break()
+            {
+                return Ok(ControlFlow::Break(()));
+            }
+        }
+    }
+
+    fn erase_in_block(&mut self, reader: &BlockReader<'_>, chain: ChainHash) -> io::Result<()> {
+        let query = self.query;
+        let read = reader.block().and_then(|block| match block.content {
+            BlockContent::Messages(it)
+                if query.overlaps((it.summary.earliest, it.summary.latest)) =>
+            {
+                Ok(Some((it, it.messages(query.text.as_ref())?)))
+            }
+            _ => Ok(None),
+        });
+        self.part.damaged += u64::from(read.is_err());
+        let Ok(Some((block, messages))) = read else {
+            return Ok(());
+        };
+        self.part.looked_at += block.summary.records as u64;
+        let selected = messages.into_iter().filter(|(_, it)| {
+            query.overlaps((it.id.created_at(), it.id.created_at())) && (self.selects)(it)
+        });
+        let selected: Vec<_> = selected.map(|(at, _)| at).collect();
+        if !self.dry_run && !selected.is_empty() {
+            let body = block.without(reader.body(), &selected);
+            let Some(body) = body.map_err(io::Error::other)? else {
+                self.part.not_erased += selected.len() as u64;
+                return Ok(());
+            };
+            self.blocks.push(reader.replacement(chain, &body)?);
+        }
+        self.part.erased += selected.len() as u64;
+        Ok(())
+    }
+
+    fn write(&mut self, segment: u64) -> io::Result<ControlFlow<()>> {
+        if !self.blocks.is_empty() {
+            self.storage.replace(segment, &self.blocks)?;
+            self.blocks.clear();
+        }
+        Ok((self.report)(std::mem::take(&mut self.part)))
+    }
+}
