@@ -318,6 +318,63 @@ paths:
         payloads.
       operationId: list
       parameters:
+      - name: topic
+        in: query
+        description: A topic filter that matches the topic at the source or at the destination.
+        required: false
+        schema:
+          type: string
+        example: sensors/+/temperature
+      - name: contains
+        in: query
+        description: A text that the topic at the source or at the destination contains.
+        required: false
+        schema:
+          type: string
+      - name: text
+        in: query
+        description: |-
+          A text that the payload, a header or the topic contains; ASCII letters match in both cases.
+          This searches the archive, the queues and the dead letters.
+        required: false
+        schema:
+          type: string
+        example: "4711"
+      - name: where
+        in: query
+        description: |-
+          A jq expression that is `true` for the message, as in the step `filter`. It searches the same
+          places as `text`.
+        required: false
+        schema:
+          type: string
+        example: .order == 4711
+      - name: id
+        in: query
+        description: >-
+          The id of the message. This also finds the messages that steps, a redrive or a
+          resend have made from it.
+        required: false
+        schema:
+          type: string
+      - name: key
+        in: query
+        description: >-
+          The value that the `trail_key` of the route names. Its first 128 bytes are
+          compared.
+        required: false
+        schema:
+          type: string
+        example: ORDER-4711
+      - name: digest
+        in: query
+        description: >-
+          The BLAKE3 digest of the payload, as `b3sum` prints it. Its first 16 digits are
+          compared.
+        required: false
+        schema:
+          type: string
+          pattern: ^[0-9a-fA-F]{16,64}$
       - name: route
         in: query
         description: The name of the route.
@@ -330,41 +387,43 @@ paths:
         required: false
         schema:
           type: string
-      - name: reason
-        in: query
-        description: The reason why the message was given up.
-        required: false
-        schema:
-          type: string
-      - name: topic
-        in: query
-        description: A topic filter that matches the topic at the source.
-        required: false
-        schema:
-          type: string
-      - name: contains
-        in: query
-        description: A text that the topic at the source contains.
-        required: false
-        schema:
-          type: string
       - name: since
         in: query
-        description: "Given up at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
+        description: "Received at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
         required: false
         schema:
           type: string
       - name: until
         in: query
-        description: Given up before this time, or longer ago than this age.
+        description: Received before this time, or longer ago than this age.
         required: false
         schema:
           type: string
+      - name: state
+        in: query
+        description: "`in_progress`, `queued`, `deferred`, `dead_letter`, `delivered`, `merged` or `dropped`."
+        required: false
+        schema:
+          type: string
+      - name: reason
+        in: query
+        description: Only dead letters with this reason.
+        required: false
+        schema:
+          type: string
+        example: not_authorized
+      - name: entry
+        in: query
+        description: Only these dead letters or waiting messages, with commas between their ids.
+        required: false
+        schema:
+          type: string
+        example: telemetry~cloud~4711
       - name: message_id
         in: query
         description: >-
-          The id of the message. Each binding that has given it up has its own dead
-          letter.
+          Like `id`. Among dead letters, it leaves out those that were made from the
+          message.
         required: false
         schema:
           type: string
@@ -401,7 +460,9 @@ paths:
       tags:
       - dead letters
       summary: Delete dead letters. They cannot be restored.
-      description: The status is 200 if all of them were deleted, and 207 if one was not.
+      description: |-
+        Their payloads leave the store too. Their originals stay in the archive: see `POST /api/v1/messages/delete`.
+        The status is 200 if all of them were deleted, and 207 if one was not.
       operationId: delete
       requestBody:
         content:
@@ -429,7 +490,7 @@ paths:
               schema:
                 $ref: "#/components/schemas/DeleteResponse"
         default:
-          description: "An error: nothing was changed"
+          description: An error
           content:
             application/problem+json:
               schema:
@@ -444,6 +505,63 @@ paths:
       description: If the answer ends without its last HTTP chunk, the export was cut off.
       operationId: export
       parameters:
+      - name: topic
+        in: query
+        description: A topic filter that matches the topic at the source or at the destination.
+        required: false
+        schema:
+          type: string
+        example: sensors/+/temperature
+      - name: contains
+        in: query
+        description: A text that the topic at the source or at the destination contains.
+        required: false
+        schema:
+          type: string
+      - name: text
+        in: query
+        description: |-
+          A text that the payload, a header or the topic contains; ASCII letters match in both cases.
+          This searches the archive, the queues and the dead letters.
+        required: false
+        schema:
+          type: string
+        example: "4711"
+      - name: where
+        in: query
+        description: |-
+          A jq expression that is `true` for the message, as in the step `filter`. It searches the same
+          places as `text`.
+        required: false
+        schema:
+          type: string
+        example: .order == 4711
+      - name: id
+        in: query
+        description: >-
+          The id of the message. This also finds the messages that steps, a redrive or a
+          resend have made from it.
+        required: false
+        schema:
+          type: string
+      - name: key
+        in: query
+        description: >-
+          The value that the `trail_key` of the route names. Its first 128 bytes are
+          compared.
+        required: false
+        schema:
+          type: string
+        example: ORDER-4711
+      - name: digest
+        in: query
+        description: >-
+          The BLAKE3 digest of the payload, as `b3sum` prints it. Its first 16 digits are
+          compared.
+        required: false
+        schema:
+          type: string
+          pattern: ^[0-9a-fA-F]{16,64}$
       - name: route
         in: query
         description: The name of the route.
@@ -456,41 +574,43 @@ paths:
         required: false
         schema:
           type: string
-      - name: reason
-        in: query
-        description: The reason why the message was given up.
-        required: false
-        schema:
-          type: string
-      - name: topic
-        in: query
-        description: A topic filter that matches the topic at the source.
-        required: false
-        schema:
-          type: string
-      - name: contains
-        in: query
-        description: A text that the topic at the source contains.
-        required: false
-        schema:
-          type: string
       - name: since
         in: query
-        description: "Given up at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
+        description: "Received at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
         required: false
         schema:
           type: string
       - name: until
         in: query
-        description: Given up before this time, or longer ago than this age.
+        description: Received before this time, or longer ago than this age.
         required: false
         schema:
           type: string
+      - name: state
+        in: query
+        description: "`in_progress`, `queued`, `deferred`, `dead_letter`, `delivered`, `merged` or `dropped`."
+        required: false
+        schema:
+          type: string
+      - name: reason
+        in: query
+        description: Only dead letters with this reason.
+        required: false
+        schema:
+          type: string
+        example: not_authorized
+      - name: entry
+        in: query
+        description: Only these dead letters or waiting messages, with commas between their ids.
+        required: false
+        schema:
+          type: string
+        example: telemetry~cloud~4711
       - name: message_id
         in: query
         description: >-
-          The id of the message. Each binding that has given it up has its own dead
-          letter.
+          Like `id`. Among dead letters, it leaves out those that were made from the
+          message.
         required: false
         schema:
           type: string
@@ -516,6 +636,63 @@ paths:
         most frequent topics.
       operationId: groups
       parameters:
+      - name: topic
+        in: query
+        description: A topic filter that matches the topic at the source or at the destination.
+        required: false
+        schema:
+          type: string
+        example: sensors/+/temperature
+      - name: contains
+        in: query
+        description: A text that the topic at the source or at the destination contains.
+        required: false
+        schema:
+          type: string
+      - name: text
+        in: query
+        description: |-
+          A text that the payload, a header or the topic contains; ASCII letters match in both cases.
+          This searches the archive, the queues and the dead letters.
+        required: false
+        schema:
+          type: string
+        example: "4711"
+      - name: where
+        in: query
+        description: |-
+          A jq expression that is `true` for the message, as in the step `filter`. It searches the same
+          places as `text`.
+        required: false
+        schema:
+          type: string
+        example: .order == 4711
+      - name: id
+        in: query
+        description: >-
+          The id of the message. This also finds the messages that steps, a redrive or a
+          resend have made from it.
+        required: false
+        schema:
+          type: string
+      - name: key
+        in: query
+        description: >-
+          The value that the `trail_key` of the route names. Its first 128 bytes are
+          compared.
+        required: false
+        schema:
+          type: string
+        example: ORDER-4711
+      - name: digest
+        in: query
+        description: >-
+          The BLAKE3 digest of the payload, as `b3sum` prints it. Its first 16 digits are
+          compared.
+        required: false
+        schema:
+          type: string
+          pattern: ^[0-9a-fA-F]{16,64}$
       - name: route
         in: query
         description: The name of the route.
@@ -528,41 +705,43 @@ paths:
         required: false
         schema:
           type: string
-      - name: reason
-        in: query
-        description: The reason why the message was given up.
-        required: false
-        schema:
-          type: string
-      - name: topic
-        in: query
-        description: A topic filter that matches the topic at the source.
-        required: false
-        schema:
-          type: string
-      - name: contains
-        in: query
-        description: A text that the topic at the source contains.
-        required: false
-        schema:
-          type: string
       - name: since
         in: query
-        description: "Given up at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
+        description: "Received at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
         required: false
         schema:
           type: string
       - name: until
         in: query
-        description: Given up before this time, or longer ago than this age.
+        description: Received before this time, or longer ago than this age.
         required: false
         schema:
           type: string
+      - name: state
+        in: query
+        description: "`in_progress`, `queued`, `deferred`, `dead_letter`, `delivered`, `merged` or `dropped`."
+        required: false
+        schema:
+          type: string
+      - name: reason
+        in: query
+        description: Only dead letters with this reason.
+        required: false
+        schema:
+          type: string
+        example: not_authorized
+      - name: entry
+        in: query
+        description: Only these dead letters or waiting messages, with commas between their ids.
+        required: false
+        schema:
+          type: string
+        example: telemetry~cloud~4711
       - name: message_id
         in: query
         description: >-
-          The id of the message. Each binding that has given it up has its own dead
-          letter.
+          Like `id`. Among dead letters, it leaves out those that were made from the
+          message.
         required: false
         schema:
           type: string
@@ -676,6 +855,63 @@ paths:
         messages and this takes longer than 20 seconds.
       operationId: total
       parameters:
+      - name: topic
+        in: query
+        description: A topic filter that matches the topic at the source or at the destination.
+        required: false
+        schema:
+          type: string
+        example: sensors/+/temperature
+      - name: contains
+        in: query
+        description: A text that the topic at the source or at the destination contains.
+        required: false
+        schema:
+          type: string
+      - name: text
+        in: query
+        description: |-
+          A text that the payload, a header or the topic contains; ASCII letters match in both cases.
+          This searches the archive, the queues and the dead letters.
+        required: false
+        schema:
+          type: string
+        example: "4711"
+      - name: where
+        in: query
+        description: |-
+          A jq expression that is `true` for the message, as in the step `filter`. It searches the same
+          places as `text`.
+        required: false
+        schema:
+          type: string
+        example: .order == 4711
+      - name: id
+        in: query
+        description: >-
+          The id of the message. This also finds the messages that steps, a redrive or a
+          resend have made from it.
+        required: false
+        schema:
+          type: string
+      - name: key
+        in: query
+        description: >-
+          The value that the `trail_key` of the route names. Its first 128 bytes are
+          compared.
+        required: false
+        schema:
+          type: string
+        example: ORDER-4711
+      - name: digest
+        in: query
+        description: >-
+          The BLAKE3 digest of the payload, as `b3sum` prints it. Its first 16 digits are
+          compared.
+        required: false
+        schema:
+          type: string
+          pattern: ^[0-9a-fA-F]{16,64}$
       - name: route
         in: query
         description: The name of the route.
@@ -688,41 +924,43 @@ paths:
         required: false
         schema:
           type: string
-      - name: reason
-        in: query
-        description: The reason why the message was given up.
-        required: false
-        schema:
-          type: string
-      - name: topic
-        in: query
-        description: A topic filter that matches the topic at the source.
-        required: false
-        schema:
-          type: string
-      - name: contains
-        in: query
-        description: A text that the topic at the source contains.
-        required: false
-        schema:
-          type: string
       - name: since
         in: query
-        description: "Given up at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
+        description: "Received at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
         required: false
         schema:
           type: string
       - name: until
         in: query
-        description: Given up before this time, or longer ago than this age.
+        description: Received before this time, or longer ago than this age.
         required: false
         schema:
           type: string
+      - name: state
+        in: query
+        description: "`in_progress`, `queued`, `deferred`, `dead_letter`, `delivered`, `merged` or `dropped`."
+        required: false
+        schema:
+          type: string
+      - name: reason
+        in: query
+        description: Only dead letters with this reason.
+        required: false
+        schema:
+          type: string
+        example: not_authorized
+      - name: entry
+        in: query
+        description: Only these dead letters or waiting messages, with commas between their ids.
+        required: false
+        schema:
+          type: string
+        example: telemetry~cloud~4711
       - name: message_id
         in: query
         description: >-
-          The id of the message. Each binding that has given it up has its own dead
-          letter.
+          Like `id`. Among dead letters, it leaves out those that were made from the
+          message.
         required: false
         schema:
           type: string
@@ -1013,6 +1251,28 @@ paths:
         required: false
         schema:
           type: string
+      - name: reason
+        in: query
+        description: Only dead letters with this reason.
+        required: false
+        schema:
+          type: string
+        example: not_authorized
+      - name: entry
+        in: query
+        description: Only these dead letters or waiting messages, with commas between their ids.
+        required: false
+        schema:
+          type: string
+        example: telemetry~cloud~4711
+      - name: message_id
+        in: query
+        description: >-
+          Like `id`. Among dead letters, it leaves out those that were made from the
+          message.
+        required: false
+        schema:
+          type: string
       - name: limit
         in: query
         description: The largest number of entries on the page; 100 by default
@@ -1037,6 +1297,36 @@ paths:
                 $ref: "#/components/schemas/MessagePage"
         default:
           description: An error
+          content:
+            application/problem+json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+  /api/v1/messages/delete:
+    post:
+      tags:
+      - jobs
+      summary: >-
+        Delete messages from queues, dead letters and the archive, and remove their
+        payloads from the store.
+      description: |-
+        The job counts first. Its `notes` name what remains. If replicas share their queue, it only counts
+        the messages that wait at the others.
+      operationId: delete_messages
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/DeleteMessagesRequest"
+        required: true
+      responses:
+        "202":
+          description: The job has begun
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/JobView"
+        default:
+          description: "An error: nothing was changed"
           content:
             application/problem+json:
               schema:
@@ -1138,48 +1428,6 @@ paths:
                 $ref: "#/components/schemas/TryResponse"
         default:
           description: An error
-          content:
-            application/problem+json:
-              schema:
-                $ref: "#/components/schemas/Problem"
-  "/api/v1/queues/{route}/{binding}/purge":
-    post:
-      tags:
-      - delivery
-      summary: >-
-        Delete the waiting messages and the dead letters of an orphaned queue. They
-        cannot be restored.
-      description: |-
-        If replicas share their queue, the job deletes the messages that wait at this replica, and the
-        dead letters of all. The status is 409 if the configuration of this replica or of another one has
-        the binding.
-      operationId: purge
-      parameters:
-      - name: route
-        in: path
-        required: true
-        schema:
-          type: string
-      - name: binding
-        in: path
-        required: true
-        schema:
-          type: string
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: "#/components/schemas/PurgeRequest"
-        required: true
-      responses:
-        "202":
-          description: A job has begun
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/JobView"
-        default:
-          description: "An error: nothing was changed"
           content:
             application/problem+json:
               schema:
@@ -2140,63 +2388,6 @@ components:
           description: |-
             The ids of entries that cannot be read, because the disk has lost them. They can be deleted.
             Each one counts as an entry of the page.
-    DeadLetterQuery:
-      type: object
-      description: |-
-        Selects dead letters. Each field narrows the selection. Without any field, it selects all of
-        them.
-      properties:
-        binding:
-          type:
-          - string
-          - "null"
-          description: The name of the binding.
-          example: cloud
-        contains:
-          type:
-          - string
-          - "null"
-          description: A text that the topic at the source contains.
-          example: boiler
-        message_id:
-          type:
-          - string
-          - "null"
-          description: >-
-            The id of the message. Each binding that has given it up has its own dead
-            letter.
-          example: 019ad4a2-5614-7707-8707-070707070707
-        reason:
-          type:
-          - string
-          - "null"
-          description: The reason why the message was given up.
-          example: not_authorized
-        route:
-          type:
-          - string
-          - "null"
-          description: The name of the route.
-          example: telemetry
-        since:
-          type:
-          - string
-          - "null"
-          description: "Given up at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
-          example: 2h
-        topic:
-          type:
-          - string
-          - "null"
-          description: A topic filter that matches the topic at the source.
-          example: sensors/+/temperature
-        until:
-          type:
-          - string
-          - "null"
-          description: Given up before this time, or longer ago than this age.
-          example: "2026-11-30T08:00:00Z"
-      additionalProperties: false
     DeadLetterTotal:
       type: object
       description: How many dead letters match a filter.
@@ -2330,6 +2521,45 @@ components:
         topic:
           type: string
           description: Its topic at the source.
+    DeleteMessagesRequest:
+      type: object
+      description: The messages to delete.
+      properties:
+        confirm:
+          type: boolean
+          description: An empty selection deletes all messages. It needs `true` here.
+          default: false
+        dry_run:
+          type: boolean
+          description: Only count.
+          default: false
+        filter:
+          oneOf:
+          - $ref: "#/components/schemas/MessageQuery"
+            description: |-
+              Selects messages, as in a search. With a route, a binding, a state, a reason or entries, it
+              selects only stored messages, and the archive loses only their originals.
+          default:
+            binding: null
+            contains: null
+            digest: null
+            entry: null
+            id: null
+            key: null
+            message_id: null
+            reason: null
+            route: null
+            since: null
+            state: null
+            text: null
+            topic: null
+            until: null
+            where: null
+        keep_archive:
+          type: boolean
+          description: Leave the archive as it is.
+          default: false
+      additionalProperties: false
     DeleteRequest:
       type: object
       description: "Selects dead letters: with `ids`, or with `filter` and `limit`."
@@ -2340,7 +2570,7 @@ components:
         filter:
           oneOf:
           - type: "null"
-          - $ref: "#/components/schemas/DeadLetterQuery"
+          - $ref: "#/components/schemas/MessageQuery"
             description: Selects the dead letters that match, the oldest first.
         ids:
           type:
@@ -2403,6 +2633,31 @@ components:
           description: |-
             `deleted`, or else `not_found`, `already_redriven`, `store_failed`, `stopping` or
             `unanswered`.
+    DeletedView:
+      type: object
+      description: >-
+        Where the messages of a delete were. A message counts once for each binding
+        that has it.
+      required:
+      - waiting
+      - dead_letters
+      - archived
+      properties:
+        archived:
+          type: integer
+          format: int64
+          description: Messages of the archive.
+          minimum: 0
+        dead_letters:
+          type: integer
+          format: int64
+          description: Dead letters.
+          minimum: 0
+        waiting:
+          type: integer
+          format: int64
+          description: Queued and deferred messages.
+          minimum: 0
     EventView:
       type: object
       description: An event of the log.
@@ -2672,6 +2927,11 @@ components:
             How many dead letters it has to check; for a resend, about how many archived
             messages.
           minimum: 0
+        deleted:
+          oneOf:
+          - type: "null"
+          - $ref: "#/components/schemas/DeletedView"
+            description: What a delete of messages has deleted, or would delete.
         done:
           type: integer
           format: int64
@@ -2709,7 +2969,7 @@ components:
           description: The id of the job.
         kind:
           type: string
-          description: "`redrive`, `delete`, `purge` or `resend`. A purge also counts waiting messages."
+          description: "`redrive`, `delete` or `resend`."
         looked_at:
           type: integer
           format: int64
@@ -3023,6 +3283,11 @@ components:
                   How many dead letters it has to check; for a resend, about how many archived
                   messages.
                 minimum: 0
+              deleted:
+                oneOf:
+                - type: "null"
+                - $ref: "#/components/schemas/DeletedView"
+                  description: What a delete of messages has deleted, or would delete.
               done:
                 type: integer
                 format: int64
@@ -3060,7 +3325,7 @@ components:
                 description: The id of the job.
               kind:
                 type: string
-                description: "`redrive`, `delete`, `purge` or `resend`. A purge also counts waiting messages."
+                description: "`redrive`, `delete` or `resend`."
               looked_at:
                 type: integer
                 format: int64
@@ -3376,7 +3641,9 @@ components:
           description: When the trail begins; absent if there is none.
     MessageQuery:
       type: object
-      description: Selects messages. Each field narrows the search.
+      description: |-
+        Selects messages, in every call. Each field narrows the selection. For dead letters, topics are those
+        at the source, payloads are those after the steps, and times say when they were given up.
       properties:
         binding:
           type:
@@ -3395,6 +3662,11 @@ components:
           description: >-
             The BLAKE3 digest of the payload, as `b3sum` prints it. Its first 16 digits are
             compared.
+        entry:
+          type:
+          - string
+          - "null"
+          description: Only these dead letters or waiting messages, with commas between their ids.
         id:
           type:
           - string
@@ -3409,6 +3681,18 @@ components:
           description: >-
             The value that the `trail_key` of the route names. Its first 128 bytes are
             compared.
+        message_id:
+          type:
+          - string
+          - "null"
+          description: >-
+            Like `id`. Among dead letters, it leaves out those that were made from the
+            message.
+        reason:
+          type:
+          - string
+          - "null"
+          description: Only dead letters with this reason.
         route:
           type:
           - string
@@ -3939,14 +4223,6 @@ components:
             - type: string
             - type: string
           description: Names with values, in their order.
-    PurgeRequest:
-      type: object
-      description: Deletes all messages of a removed binding.
-      properties:
-        confirm:
-          type: boolean
-          description: Must be true, because the messages cannot be restored.
-      additionalProperties: false
     QueueFate:
       type: string
       description: What happens to waiting messages.
@@ -4029,7 +4305,7 @@ components:
         filter:
           oneOf:
           - type: "null"
-          - $ref: "#/components/schemas/DeadLetterQuery"
+          - $ref: "#/components/schemas/MessageQuery"
             description: Selects the dead letters that match, the oldest first.
         ids:
           type:
@@ -4265,7 +4541,7 @@ components:
         dead_letters:
           oneOf:
           - type: "null"
-          - $ref: "#/components/schemas/DeadLetterQuery"
+          - $ref: "#/components/schemas/MessageQuery"
             description: >-
               Only the originals of the dead letters of the binding that match. The dead
               letters stay.
@@ -4284,8 +4560,11 @@ components:
             binding: null
             contains: null
             digest: null
+            entry: null
             id: null
             key: null
+            message_id: null
+            reason: null
             route: null
             since: null
             state: null

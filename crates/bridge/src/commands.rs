@@ -6,6 +6,7 @@ mod bindings;
 mod check;
 mod confirm;
 mod dead_letters;
+mod delete;
 mod explain;
 mod find;
 mod health;
@@ -50,11 +51,21 @@ use crate::registry::registry;
 const NAME: &str = "mqtt-bridge";
 
 /// The commands of earlier releases, each with its successor.
-const REMOVED: [([&str; 2], &str); 1] = [(
-    ["queue", "move"],
-    "let the bridge deliver what waits in the old store, and take the dead letters along with \
+const REMOVED: [([&str; 2], &str); 3] = [
+    (
+        ["dead-letters", "delete"],
+        "use `mqtt-bridge delete --state dead_letter`, which also erases their originals unless you add --keep-archive",
+    ),
+    (
+        ["queue", "purge"],
+        "use `mqtt-bridge delete --binding ROUTE/BINDING --keep-archive`",
+    ),
+    (
+        ["queue", "move"],
+        "let the bridge deliver what waits in the old store, and take the dead letters along with \
          `mqtt-bridge dead-letters export` and `import`; docs/src/upgrade.md has the steps",
-)];
+    ),
+];
 
 /// A durable MQTT bridge that can answer, for every message, where it is and why.
 #[derive(Debug, Parser)]
@@ -110,16 +121,19 @@ enum Command {
     /// Check the journal of a data folder, also while a bridge uses the folder
     #[command(subcommand)]
     Journal(journal::JournalCommand),
-    /// Show, try or give up a waiting message; reassign or purge an orphaned queue
+    /// Show, try or give up a waiting message; reassign an orphaned queue
     #[command(subcommand)]
     Queue(Box<queue::QueueCommand>),
-    /// List, show, redrive, delete, export or import the dead letters of a bridge or a data folder
+    /// List, show, redrive, export or import the dead letters of a bridge or a data folder
     #[command(subcommand)]
     DeadLetters(Box<dead_letters::DeadLettersCommand>),
     /// Send messages of the archive to one binding again, through its present steps
     #[command(after_help = format!("{}\n\n{}", help::RESEND, exit::HELP))]
     Resend(Box<resend::ResendArgs>),
-    /// Show or cancel jobs, which resend messages, or redrive or delete many dead letters
+    /// Delete messages for good: from queues, dead letters and the archive
+    #[command(after_help = format!("{}\n\n{}", help::DELETE, exit::HELP))]
+    Delete(Box<delete::DeleteArgs>),
+    /// Show or cancel jobs, which resend, redrive or delete many messages
     #[command(subcommand)]
     Jobs(jobs::JobsCommand),
     /// Pause or resume the bindings of a running bridge
@@ -198,6 +212,7 @@ impl Command {
             Self::Queue(command) => queue::run(&command),
             Self::DeadLetters(command) => dead_letters::run(&command),
             Self::Resend(args) => resend::run(&args),
+            Self::Delete(args) => delete::run(&args),
             Self::Jobs(command) => jobs::run(&command),
             Self::Bindings(command) => bindings::run(&command),
             Self::Reconnect(args) => reconnect::run(&args),

@@ -24,9 +24,6 @@ pub enum JobKind {
     Redrive,
     /// Deletes it.
     Delete,
-    /// Deletes all messages of a binding that is not in the configuration: first the waiting ones,
-    /// then the dead letters. The filter is [`DeadLetterFilter::of`] this binding.
-    Purge,
 }
 
 impl JobKind {
@@ -35,7 +32,6 @@ impl JobKind {
         match self {
             Self::Redrive => "redrive",
             Self::Delete => "delete",
-            Self::Purge => "purge",
         }
     }
 }
@@ -92,7 +88,7 @@ impl Control {
         self.change(JobKind::Redrive, selection, options).await
     }
 
-    /// Deletes dead letters for good. Returns the result of each entry, like [`Control::redrive`].
+    /// Deletes dead letters; [`Control::scrub`] then removes their bytes. Returns the result of each entry, like [`Control::redrive`].
     ///
     /// # Errors
     ///
@@ -209,13 +205,13 @@ impl ControlShared {
         let known = match kind {
             JobKind::Redrive => join_all(ids.iter().map(facts)).await,
             // A delete also works for entries that cannot be read.
-            JobKind::Delete | JobKind::Purge => vec![Ok(None); ids.len()],
+            JobKind::Delete => vec![Ok(None); ids.len()],
         };
         let mut begun = Vec::with_capacity(ids.len());
         for (id, facts) in ids.iter().zip(known) {
             let message_id = self.new_id();
             let change = match (kind, facts) {
-                (JobKind::Delete | JobKind::Purge, _) => DeadLetterAction::Delete,
+                (JobKind::Delete, _) => DeadLetterAction::Delete,
                 (JobKind::Redrive, Ok(facts)) if options.dry_run => {
                     DeadLetterAction::DryRun { facts }
                 }

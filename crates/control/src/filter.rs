@@ -47,21 +47,6 @@ impl PartialEq for DeadLetterSearch {
 impl Eq for DeadLetterSearch {}
 
 impl DeadLetterFilter {
-    /// All dead letters of one binding.
-    pub fn of(key: &BindingKey) -> Self {
-        Self {
-            route: Some(key.route.clone()),
-            binding: Some(key.binding.clone()),
-            ..Self::default()
-        }
-    }
-
-    /// The binding, if the filter names one and selects all its dead letters.
-    pub fn whole_binding(&self) -> Option<BindingKey> {
-        let key = BindingKey::new(self.route.clone()?, self.binding.clone()?);
-        (*self == Self::of(&key)).then_some(key)
-    }
-
     /// Whether the filter can match any dead letter of `key`.
     pub fn matches_binding(&self, key: &BindingKey) -> bool {
         let is = |wanted: &Option<Name>, name| wanted.as_ref().is_none_or(|wanted| wanted == name);

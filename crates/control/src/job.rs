@@ -17,8 +17,8 @@
 //! the bridge does not know its earlier jobs, but everything that they moved stays moved. Only a
 //! [resend](Control::resend) continues.
 
+mod delete;
 mod outcomes;
-mod purge;
 mod resend;
 mod stall_timer;
 mod worker;
@@ -31,6 +31,7 @@ use bridge_core::{BindingKey, MessageId, Timestamp};
 use parking_lot::MutexGuard;
 use tokio_util::sync::CancellationToken;
 
+pub use self::delete::{DeletedCounts, Deletion};
 pub use self::outcomes::JobOutcomes;
 pub use self::resend::{InterruptedResend, Resend};
 use self::worker::JobWorker;
@@ -50,6 +51,13 @@ pub type JobId = MessageId;
 pub enum JobTask {
     /// It handles the dead letters that match the filter.
     DeadLetters(JobKind, DeadLetterFilter),
+    /// It deletes messages from queues, dead letters and the archive.
+    Delete {
+        /// The selected messages, in words.
+        about: String,
+        /// Whether the job only counts what it would do.
+        dry_run: bool,
+    },
     /// It sends messages of the archive to a binding again.
     Resend {
         /// The binding.
@@ -61,6 +69,23 @@ pub enum JobTask {
         /// Whether the job only counts what it would do.
         dry_run: bool,
     },
+}
+
+impl JobTask {
+    /// A resend could put a message back into a queue behind a delete. And two deletes would write the
+    /// same blocks of the archive.
+    const fn conflicts_with(&self, other: &Self) -> bool {
+        matches!(
+            (self, other),
+            (
+                Self::Delete { dry_run: false, .. },
+                Self::Delete { dry_run: false, .. } | Self::Resend { dry_run: false, .. }
+            ) | (
+                Self::Resend { dry_run: false, .. },
+                Self::Delete { dry_run: false, .. }
+            )
+        )
+    }
 }
 
 /// The state of a job.
@@ -136,7 +161,9 @@ pub struct JobStatus {
     pub failed: BTreeMap<&'static str, u64>,
     /// What became of the messages that it has put into a queue.
     pub outcomes: JobOutcomes,
-    /// What else an operator should know of a resend, such as gaps in the archive.
+    /// Where the messages of a [`JobTask::Delete`] were.
+    pub deleted: DeletedCounts,
+    /// What else an operator should know, such as gaps in the archive, or what remains after a delete.
     pub notes: Vec<String>,
     /// The bindings at which it is held up now.
     pub held_up: BTreeMap<BindingKey, JobStall>,
@@ -162,11 +189,25 @@ impl JobStatus {
             done: 0,
             failed: BTreeMap::new(),
             outcomes: JobOutcomes::default(),
+            deleted: DeletedCounts::default(),
             notes: Vec::new(),
             held_up: BTreeMap::new(),
             started: id.created_at(),
             ended: None,
         }
+    }
+
+    /// Counts the results of entries. Returns how many are successes.
+    fn count(&mut self, results: &[EntryResult]) -> u64 {
+        let before = self.done;
+        for EntryResult { outcome, .. } in results {
+            if outcome.is_success() {
+                self.done += 1;
+            } else {
+                *self.failed.entry(outcome.as_str()).or_insert(0) += 1;
+            }
+        }
+        self.done - before
     }
 }
 
@@ -176,11 +217,10 @@ impl ControlShared {
         let mut jobs = self.jobs();
         let is_running = |(job, _): &(JobStatus, _)| job.state == JobState::Running;
         let mut running = jobs.iter().filter(|job| is_running(job));
-        // Two purges of one queue would count its messages twice.
-        let is_purge = matches!(job.task, JobTask::DeadLetters(JobKind::Purge, _));
-        if running.clone().count() >= MAX_RUNNING
-            || running.any(|(other, _)| other.id == job.id || is_purge && other.task == job.task)
-        {
+        if (running.clone()).any(|(other, _)| other.task.conflicts_with(&job.task)) {
+            return Err(ControlError::DeleteConflict);
+        }
+        if running.clone().count() >= MAX_RUNNING || running.any(|(other, _)| other.id == job.id) {
             return Err(ControlError::Busy);
         }
         // A resend may return from another replica.
@@ -249,8 +289,7 @@ impl Control {
     /// # Errors
     ///
     /// Returns [`ControlError::Busy`] if no further job may run, or [`ControlError::Stopping`] if
-    /// the bridge is stopping. A purge also fails with [`ControlError::NoSuchQueue`] or
-    /// [`ControlError::QueueInUse`].
+    /// the bridge is stopping.
     pub fn start_job(
         &self,
         kind: JobKind,
@@ -271,9 +310,6 @@ impl Control {
         observer: Arc<dyn JobObserver>,
     ) -> Result<JobStatus, ControlError> {
         let shared = self.running()?;
-        if kind == JobKind::Purge {
-            shared.require_unbound(&filter.whole_binding().ok_or(ControlError::NoSuchQueue)?)?;
-        }
         let usage = |key| shared.runtime.store.usage(&key).dead_letters.entries;
         let task = JobTask::DeadLetters(kind, filter.clone());
         let job = JobStatus {

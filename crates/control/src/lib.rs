@@ -51,8 +51,8 @@ pub use self::import::{DeadLetterImport, Importer};
 pub use self::inject::{InjectReport, InjectTarget};
 use self::job::JobTable;
 pub use self::job::{
-    InterruptedResend, JobId, JobObserver, JobOutcomes, JobStall, JobState, JobStatus, JobTask,
-    Resend,
+    DeletedCounts, Deletion, InterruptedResend, JobId, JobObserver, JobOutcomes, JobStall,
+    JobState, JobStatus, JobTask, Resend,
 };
 pub use self::list::{ListCursor, ListPage, MatchCount};
 use self::moves::MoveTracker;
@@ -106,7 +106,7 @@ pub enum ControlError {
     #[error("there is no such binding; `mqtt-bridge status` lists them")]
     NoSuchBinding,
     /// The queue is not one of messages.
-    #[error("this queue has the state of steps, and no messages; put the steps back, or purge it")]
+    #[error("this queue has the state of steps, and no messages; put the steps back, or delete it")]
     StateQueue,
     /// A removed binding waits for the answers to messages that it has sent.
     #[error(
@@ -122,9 +122,7 @@ pub enum ControlError {
     #[error("no messages are stored here under this name")]
     NoSuchQueue,
     /// The queue belongs to a binding of the configuration.
-    #[error(
-        "the configuration has this binding; only an orphaned queue can be reassigned or purged"
-    )]
+    #[error("the configuration has this binding; only an orphaned queue can be reassigned")]
     QueueInUse,
     /// Another replica serves the route.
     #[error("this replica is on standby for the route; send the request to the active one")]
@@ -158,12 +156,27 @@ pub enum ControlError {
         "the bridge has no archive, so it has no originals; add `archive: {{ keep: 24h }}` to the file, and restart"
     )]
     NoArchive,
-    /// The archive cannot be read.
-    #[error("the archive cannot be read: {0}")]
+    /// The archive cannot be read or changed.
+    #[error("the archive cannot be used: {0}")]
     Archive(String),
     /// A resend selects too many messages by their state.
     #[error("more than {0} messages have this state; narrow the selection, for example by time")]
     TooManyOriginals(usize),
+    /// A delete would have to remember too many originals.
+    #[error(
+        "the selection leads to more than {0} archived messages; delete them in parts, for example by time"
+    )]
+    TooManyToDelete(usize),
+    /// A delete cannot run beside another delete or a resend.
+    #[error(
+        "a delete cannot run beside another delete or a resend; `mqtt-bridge jobs show` lists them"
+    )]
+    DeleteConflict,
+    /// Entries are deleted, but the store still has their bytes.
+    #[error(
+        "the messages are deleted, but their payloads are still in the store; run a delete again when it works"
+    )]
+    NotScrubbed(#[source] StoreError),
     /// A task has panicked.
     #[error("the call failed: {0}")]
     Failed(String),

@@ -86,7 +86,7 @@ function question(what, meant, close) {
   const form = h('form', { method: 'dialog' }, title,
     h('p', {}, redrives
       ? 'Each dead letter goes back to the end of the queue of its binding. Other bindings do not get it again.'
-      : 'Deleted dead letters cannot be restored. To keep a copy, export them first: mqtt-bridge dead-letters export.'),
+      : 'Deleted dead letters cannot be restored. Their originals stay in the archive; mqtt-bridge delete erases those too. To keep a copy, export them first: mqtt-bridge dead-letters export.'),
     which(meant),
     redrives && offers(meant, close),
     wait && field('Wait for the results', wait),

@@ -13,6 +13,7 @@ export const startJob = (kind, filter) => post(`/api/v1/dead-letters/${kind}`, {
 /** What became of the messages that a job has queued, in words. */
 export function outcomes(job) {
   const { queued, delivered, refused, deferred, dropped } = job.outcomes;
+  if (job.deleted) return `${job.dry_run ? 'dry run: ' : ''}${number(job.deleted.waiting)} waiting, ${many(job.deleted.dead_letters, 'dead letter')}, ${number(job.deleted.archived)} archived`;
   if (job.dry_run) return `dry run: ${number(queued)} would be sent`;
   const counts = { delivered, [job.of_dead_letters ? 'refused again' : 'refused']: refused, deferred, dropped, 'still queued': queued - delivered - refused - deferred - dropped };
   return Object.entries(counts).filter(([, count]) => count > 0).map(([name, count]) => `${number(count)} ${name}`).join(', ');

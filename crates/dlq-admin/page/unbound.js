@@ -20,7 +20,8 @@ async function ask(queues, purges) {
     event.preventDefault();
     act.disabled = true;
     try {
-      if (purges) await post(`/api/v1/queues/${queue.value}/purge`, { confirm: true });
+      const [route, binding] = queue.value.split('/');
+      if (purges) await post('/api/v1/messages/delete', { filter: { route, binding }, keep_archive: true });
       else await post(`/api/v1/queues/${queue.value}/reassign`, { to: to.value });
       announce(purges ? 'The purge has begun.' : `${to.value} has the messages now.`);
       dialog.close();
@@ -33,7 +34,7 @@ async function ask(queues, purges) {
   const dialog = h('dialog', { 'aria-labelledby': 'ask-title', class: 'ask', close: () => dialog.remove() },
     h('form', { submit }, h('h2', { id: 'ask-title' }, purges ? 'Purge a queue?' : 'Reassign a queue?'),
       h('p', {}, purges
-        ? 'Its waiting messages and its dead letters are deleted, and cannot be restored.'
+        ? 'Its waiting messages and its dead letters are deleted, and cannot be restored. The archive stays as it is.'
         : 'The other binding gets its waiting messages and its dead letters, and sends the waiting ones to its own destination.'),
       field('Orphaned queue', queue),
       purges

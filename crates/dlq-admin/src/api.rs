@@ -3,6 +3,7 @@
 pub(crate) mod actions;
 pub(crate) mod configuration;
 pub(crate) mod dead_letters;
+pub(crate) mod delete;
 pub(crate) mod delivery;
 pub(crate) mod events;
 pub(crate) mod jobs;
@@ -86,11 +87,6 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
             Operator,
             post(resend::resend),
         )
-        .route(
-            "/api/v1/queues/{route}/{binding}/purge",
-            Admin,
-            post(queues::purge),
-        )
         .0
         .route(SESSION, post(login::open))
 }
@@ -99,6 +95,7 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
 pub(crate) fn offline() -> RoleRouter {
     RoleRouter::default()
         .route("/api/v1/messages", Viewer, get(messages::list))
+        .route("/api/v1/messages/delete", Admin, post(delete::delete))
         .route("/api/v1/dead-letters", Viewer, get(dead_letters::list))
         .route(
             "/api/v1/dead-letters/total",

@@ -22,12 +22,11 @@ use serde_json::{Value, json};
 
 use crate::types::{
     ActionPage, ActionQuery, BindingView, BridgeView, ConditionView, DeadLetterDetail,
-    DeadLetterGroupList, DeadLetterPage, DeadLetterTotal, DeleteRequest, DeleteResponse,
-    GiveUpResponse, ImportResponse, InjectRequest, InjectResponse, JobView, LeaveView, List,
-    MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery, PauseResponse, PurgeRequest,
-    ReassignRequest, ReassignResponse, ReconnectResponse, RedriveRequest, RedriveResponse,
-    ReloadPlan, ReloadResponse, ReplicaView, ResendRequest, ResyncResponse, RouteView, SessionView,
-    TryResponse,
+    DeadLetterGroupList, DeadLetterPage, DeadLetterTotal, DeleteMessagesRequest, GiveUpResponse,
+    ImportResponse, InjectRequest, InjectResponse, JobView, LeaveView, List, MAX_PAGE_SIZE,
+    MessageDetail, MessagePage, MessageQuery, PauseResponse, ReassignRequest, ReassignResponse,
+    ReconnectResponse, RedriveRequest, RedriveResponse, ReloadPlan, ReloadResponse, ReplicaView,
+    ResendRequest, ResyncResponse, RouteView, SessionView, TryResponse,
 };
 
 /// The time that the store may need to write the changes of one call.
@@ -197,10 +196,9 @@ pub fn reassign_queue(from: &BindingKey, to: &BindingKey) -> Call<ReassignRespon
     }
 }
 
-/// Starts a job that deletes all messages of a removed binding.
-pub fn purge_queue(key: &BindingKey) -> Call<JobView> {
-    let request = PurgeRequest { confirm: true };
-    Call::post(format!("queues/{key}/purge"), json!(request))
+/// Starts a job that deletes messages from queues, dead letters and the archive.
+pub fn delete_messages(request: &DeleteMessagesRequest) -> Call<JobView> {
+    Call::post("messages/delete", json!(request)).taking(WRITE_TIME)
 }
 
 /// Lets a session try to connect now.
@@ -316,27 +314,11 @@ pub fn redrive(request: &RedriveRequest, wait: Option<Duration>) -> Call<Redrive
         .waiting(wait)
 }
 
-/// Deletes dead letters within this call. `request.job` must be false.
-pub fn delete(request: &DeleteRequest) -> Call<DeleteResponse> {
-    Call::post("dead-letters/delete", json!(request)).taking(BATCH_TIME)
-}
-
 /// Starts a job that redrives the dead letters of a filter.
 pub fn redrive_job(request: RedriveRequest) -> Call<JobView> {
     Call::post(
         "dead-letters/redrive",
         json!(RedriveRequest {
-            job: true,
-            ..request
-        }),
-    )
-}
-
-/// Starts a job that deletes the dead letters of a filter.
-pub fn delete_job(request: DeleteRequest) -> Call<JobView> {
-    Call::post(
-        "dead-letters/delete",
-        json!(DeleteRequest {
             job: true,
             ..request
         }),

@@ -58,7 +58,7 @@ use crate::api::{
         delivery::reconnect,
         delivery::resync,
         queues::reassign,
-        queues::purge,
+        crate::api::delete::delete,
     ),
     security(("token" = []), ("page" = [])),
     modifiers(&Schemes),

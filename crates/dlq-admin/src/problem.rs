@@ -229,7 +229,9 @@ impl From<ControlError> for Problem {
     fn from(error: ControlError) -> Self {
         match error {
             ControlError::Stopping => Self::stopping(),
-            ControlError::TooMany { .. } | ControlError::TooManyOriginals(_) => {
+            ControlError::TooMany { .. }
+            | ControlError::TooManyOriginals(_)
+            | ControlError::TooManyToDelete(_) => {
                 Self::new(ProblemKind::Invalid, error.to_string())
             }
             ControlError::NoArchive => Self::new(ProblemKind::NotResent, error.to_string()),
@@ -257,11 +259,18 @@ impl From<ControlError> for Problem {
                 let detail = "the store has not saved this, so it does not last beyond a restart or reach other replicas; see the log";
                 Self::new(ProblemKind::StoreUnavailable, detail)
             }
+            ControlError::NotScrubbed(ref why) => {
+                error!(event = "call_store_failed", error = %why, "the store failed on a call");
+                Self::new(ProblemKind::StoreUnavailable, error.to_string())
+            }
             ControlError::QueueInUse => Self::new(ProblemKind::QueueInUse, error.to_string()),
             ControlError::QueueFull => Self::new(ProblemKind::QueueFull, error.to_string()),
             ControlError::StoreFails => Self::new(ProblemKind::StoreUnavailable, error.to_string())
                 .retry_after(Duration::from_secs(5)),
-            ControlError::Busy | ControlError::ImportInProgress | ControlError::TooManyTaps(_) => {
+            ControlError::Busy
+            | ControlError::DeleteConflict
+            | ControlError::ImportInProgress
+            | ControlError::TooManyTaps(_) => {
                 Self::new(ProblemKind::TooManyJobs, error.to_string())
                     .retry_after(Duration::from_secs(2))
             }

@@ -9,7 +9,9 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::info;
 
-pub use crate::delivery::binding::{GiveUpError, InjectError, RunningBinding, inject};
+pub use crate::delivery::binding::{
+    BindingPurge, GiveUpError, InjectError, RunningBinding, inject,
+};
 pub use crate::delivery::lane::{LaneConfig, WatchReceiver, WatchResult};
 use crate::delivery::queues::{BindingQueues, NewestValues};
 use crate::memory::RuntimeMemory;

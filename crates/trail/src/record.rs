@@ -159,7 +159,7 @@ pub enum DropPolicy {
     DeadLettersFull,
     /// The message had QoS 0, the destination was not connected, and `queue.qos0` is `drop`.
     Qos0,
-    /// An operator has purged a queue that had no binding.
+    /// An operator has deleted the message while it waited.
     Purged,
     /// The destination already had this message, or a newer one.
     Skipped,
@@ -207,7 +207,7 @@ impl DropPolicy {
             Self::TooLarge => "the message was too large for the journal",
             Self::DeadLettersFull => "there was no room for more dead letters",
             Self::Qos0 => "the destination was not connected, and queue.qos0 is drop",
-            Self::Purged => "an operator has purged the queue of a removed binding",
+            Self::Purged => "an operator has deleted it",
         })
     }
 }

@@ -1,7 +1,7 @@
-//! `mqtt-bridge dead-letters`: shows, redrives, deletes, exports and imports dead letters.
+//! `mqtt-bridge dead-letters`: shows, redrives, exports and imports dead letters.
 //!
 //! The commands ask a running bridge over its admin API. With `--data-dir` they read a data folder
-//! and change nothing, also while a bridge uses it. With `--offline` they redrive and delete in the
+//! and change nothing, also while a bridge uses it. With `--offline` they redrive in the
 //! data folder of the configuration while no bridge runs.
 
 mod change;
@@ -15,6 +15,7 @@ use std::process::ExitCode;
 
 use clap::Subcommand;
 
+pub(super) use self::list::mention_other_replica;
 use crate::exit;
 
 const REDRIVE_EXAMPLES: &str = "Examples:
@@ -34,9 +35,6 @@ pub(crate) enum DeadLettersCommand {
     /// Put dead letters back into the queues of their bindings, so that they are sent again
     #[command(after_help = format!("{REDRIVE_EXAMPLES}\n\n{}", exit::HELP))]
     Redrive(change::RedriveArgs),
-    /// Delete dead letters for good
-    #[command(after_help = exit::HELP)]
-    Delete(change::DeleteArgs),
     /// Write complete dead letters to a file, one line of JSON for each
     #[command(after_help = exit::HELP)]
     Export(export::ExportArgs),
@@ -51,7 +49,6 @@ pub(super) fn run(command: &DeadLettersCommand) -> anyhow::Result<ExitCode> {
         DeadLettersCommand::List(args) => list::run(args),
         DeadLettersCommand::Show(args) => show::run(args),
         DeadLettersCommand::Redrive(args) => change::redrive(args),
-        DeadLettersCommand::Delete(args) => change::delete(args),
         DeadLettersCommand::Export(args) => export::run(args),
         DeadLettersCommand::Import(args) => import::run(args),
     }

@@ -27,6 +27,7 @@ pub(super) const GROUPS: [(&str, &[&str]); 6] = [
             "queue",
             "dead-letters",
             "resend",
+            "delete",
             "jobs",
             "bindings",
             "inject",
@@ -72,6 +73,12 @@ pub(super) const RESEND: &str = "Examples:
   mqtt-bridge resend --binding telemetry/cloud --since 2h --until 1h --dry-run
   mqtt-bridge resend --binding telemetry/cloud --text 4711
   mqtt-bridge resend --binding telemetry/cloud --state dead_letter --rate 100/s";
+
+pub(super) const DELETE: &str = "Examples:
+  mqtt-bridge delete --where '.customer==42' --dry-run
+  mqtt-bridge delete --key ORDER-4711
+  mqtt-bridge delete --state dead_letter --until 7d    # given up a week ago or earlier
+  mqtt-bridge delete --binding telemetry/old --keep-archive";
 
 pub(super) const ACTIONS: &str = "Examples:
   mqtt-bridge actions --since 2h

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use bridge_core::MessageId;
 use bridge_dlq_admin::client as api;
-use bridge_dlq_admin::types::{HeldUpView, JobView};
+use bridge_dlq_admin::types::{DeletedView, HeldUpView, JobView};
 use clap::{Args, Subcommand};
 use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
@@ -240,6 +240,7 @@ fn summary(job: &JobView) -> String {
         "redrive" => "moved",
         "resend" if job.dry_run => "would be resent",
         "resend" => "resent",
+        _ if job.dry_run => "would be deleted",
         _ => "deleted",
     };
     let (done, matched) = (job.done, job.matched);
@@ -264,6 +265,16 @@ fn summary(job: &JobView) -> String {
         "{text}, {} not: {}",
         failures(job),
         format::counts(&job.failed)
+    )
+}
+
+/// `2 waiting messages, 1 dead letter and 5 archived messages`.
+pub(super) fn describe_deleted(deleted: DeletedView) -> String {
+    format!(
+        "{}, {} and {}",
+        format::count(deleted.waiting, "waiting message"),
+        format::count(deleted.dead_letters, "dead letter"),
+        format::count(deleted.archived, "archived message"),
     )
 }
 
@@ -319,7 +330,9 @@ fn add_results(text: &mut Text, job: &JobView) {
         .filter(|(_, count)| *count > 0)
         .map(|(what, count)| format!("{count} {what}"));
     let messages = format::count(outcomes.queued, "message");
-    if job.dry_run {
+    if let Some(deleted) = job.deleted {
+        text.line(describe_deleted(deleted));
+    } else if job.dry_run {
         text.line(format!("{messages} would be queued; nothing was sent"));
     } else if outcomes.queued > 0 {
         text.line(format!(

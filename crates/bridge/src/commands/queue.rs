@@ -1,5 +1,5 @@
 //! `mqtt-bridge queue`: shows, tries or gives up a waiting message. It also
-//! reassigns or purges the queue of a removed binding.
+//! reassigns the queue of a removed binding.
 
 mod unbound;
 
@@ -33,9 +33,6 @@ pub(crate) enum QueueCommand {
     /// Give the waiting messages and the dead letters of an orphaned queue to another binding
     #[command(after_help = exit::HELP)]
     Reassign(unbound::ReassignArgs),
-    /// Delete the waiting messages and the dead letters of an orphaned queue for good
-    #[command(after_help = exit::HELP)]
-    Purge(unbound::PurgeArgs),
 }
 
 /// The arguments that choose a message.
@@ -85,7 +82,6 @@ pub(super) fn run(command: &QueueCommand) -> anyhow::Result<ExitCode> {
                 .await
         }),
         QueueCommand::Reassign(args) => unbound::reassign(args),
-        QueueCommand::Purge(args) => unbound::purge(args),
     }
 }
 

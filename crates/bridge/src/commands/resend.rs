@@ -142,9 +142,12 @@ fn delete_advice(key: &BindingKey, request: &ResendRequest, job: &JobView) -> St
     let selection = match &filter.entry {
         _ if *filter != only_letters => None,
         Some(ids) => Some(ids.replace(',', " ") + &reason),
-        None => Some(format!("--binding {key}{reason} --until {}", job.started)),
+        None => Some(format!(
+            "--binding {key} --state dead_letter{reason} --until {}",
+            job.started
+        )),
     };
-    let command = selection.map(|it| format!(":\n  mqtt-bridge dead-letters delete {it}"));
+    let command = selection.map(|it| format!(":\n  mqtt-bridge delete {it} --keep-archive"));
     output::escape_lines(&format!(
         "the old dead letters stay. Delete them, or a redrive or another resend sends them again{}\n",
         command.unwrap_or_default()

@@ -378,7 +378,7 @@ routes:
         &[
             "status --config bridge.yaml",
             "journal verify --config bridge.yaml",
-            "dead-letters delete --all --yes --offline --config bridge.yaml",
+            "delete --state dead_letter --yes --offline --config bridge.yaml",
             "find sensors/boiler/1 --config bridge.yaml",
         ],
     );

@@ -77,13 +77,13 @@ async fn the_night_call_from_the_command_line() {
     assert_eq!(again.code, 1);
     assert!(again.out.contains("already_redriven"), "{}", again.all());
 
-    let asked = site.ask("dead-letters delete --all").await;
+    let asked = site.ask("delete --state dead_letter").await;
     assert_eq!(asked.code, 2, "{}", asked.all());
     assert!(asked.err.contains("use --yes"), "{}", asked.err);
-    let dry = site.ask("dead-letters delete --all --dry-run").await;
-    assert_eq!(dry.out, "1 dead letter would be deleted\n");
-    let deleted = site.ask("dead-letters delete --all --yes --json").await;
-    assert_eq!((deleted.code, &deleted.json()["deleted"]), (0, &1.into()));
+    let dry = site.ask("delete --state dead_letter --dry-run").await;
+    assert!(dry.out.contains("1 of 1 would be deleted"), "{}", dry.all());
+    let deleted = site.ask("delete --state dead_letter --yes --json").await;
+    assert_eq!((deleted.code, &deleted.json()["done"]), (0, &1.into()));
     assert_eq!(site.ask("dead-letters list").await.out, "no dead letters\n");
     let shown = site.ask(&format!("dead-letters show {}", ids[0])).await;
     assert_eq!(shown.code, 1, "{}", shown.all());
@@ -243,17 +243,11 @@ async fn a_terminal_is_asked_whether_a_delete_is_meant() {
     let site = Site::plain().await;
     site.refused(&["bad/1"]).await;
     let config = site.installation.config_path();
-    let delete = [
-        "dead-letters",
-        "delete",
-        "--all",
-        "--config",
-        config.to_str().unwrap(),
-    ];
+    let delete = ["delete", "--all", "--config", config.to_str().unwrap()];
     let (code, shown) = tokio::task::block_in_place(|| on_a_terminal(&delete, "no\n"));
     assert_eq!(code, Some(1), "{shown}");
     assert!(
-        shown.contains("Delete 1 dead letter of the bridge at http://127.0.0.1:"),
+        shown.contains("1 dead letter and 0 archived messages of the bridge at http://127.0.0.1:"),
         "{shown}"
     );
     assert!(shown.contains("nothing was done"), "{shown}");

@@ -199,7 +199,7 @@ async fn refused_messages(views: &Views) {
     })
     .await;
     views.end(&bridge, Type::DeadLettersFull).await;
-    command(&bridge, &["dead-letters", "delete", "--all", "--yes"])
+    command(&bridge, &["delete", "--state", "dead_letter", "--yes"])
         .await
         .unwrap();
     views.end(&bridge, Type::DeadLetters).await;

@@ -264,9 +264,9 @@ async fn deleting_purging_and_expiry_give_space_back_on_a_full_volume() {
         .await;
     };
     let replaced = ("{ out: { session: away", "{ new: { session: cloud");
-    let delete = "dead-letters delete --all --yes";
+    let delete = "delete --state dead_letter --yes";
     frees(&[EXPIRES, KEEPS_EXPIRED], Some(delete)).await;
-    frees(&[replaced], Some("queue purge far/out --yes")).await;
+    frees(&[replaced], Some("delete --binding far/out --yes")).await;
     frees(&[EXPIRES], None).await;
 }
 

@@ -220,7 +220,7 @@ async fn i21_a_result_on_which_a_step_fails_is_the_dead_letter_and_its_redrive_c
         &format!("dead-letters export --output {}", file.display()),
     )
     .await;
-    output(place, "dead-letters delete --all --yes").await;
+    output(place, "delete --state dead_letter --keep-archive --yes").await;
     output(place, &format!("dead-letters import {}", file.display())).await;
 
     place.edit(|text| {

@@ -139,7 +139,7 @@ async fn a_standby_says_what_it_cannot_do_for_the_pair() {
             "also ask the other replica",
         ),
         (
-            "dead-letters delete --all --yes",
+            "delete --state dead_letter --yes",
             0,
             "also ask the other replica",
         ),

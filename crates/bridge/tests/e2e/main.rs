@@ -24,6 +24,7 @@ mod content;
 mod denied_filters;
 mod disk;
 mod durable_steps;
+mod erase;
 mod events;
 mod exclusive;
 mod fan_out;

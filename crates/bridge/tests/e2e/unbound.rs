@@ -178,18 +178,17 @@ async fn a_queue_without_a_binding_is_shown_and_another_binding_sends_it() {
 }
 
 #[tokio::test]
-async fn i30_a_purge_answers_for_each_message_and_touches_no_other_queue() {
+async fn i30_a_delete_of_an_orphaned_queue_answers_for_each_message_and_touches_no_other_queue() {
     let mut site = Site::with_backlog(5_000).await;
     for (command, words) in [
         (
             "queue purge all/old --yes",
-            "the configuration has this binding",
+            "no longer exists: use `mqtt-bridge delete",
         ),
         (
             "queue reassign all/old --to all/old --yes",
             "the configuration has this binding",
         ),
-        ("queue purge all/other --yes", "no messages are stored"),
         (
             "queue reassign all/other --to all/old --yes",
             "no messages are stored",
@@ -205,32 +204,29 @@ async fn i30_a_purge_answers_for_each_message_and_touches_no_other_queue() {
     site.new.stop().await;
     site.replace_binding().await;
     site.publish([RawPublish::new("t/kept", "x")]).await;
-    let said = site.ask("queue purge all/old").await;
-    let question = "Delete 5000 waiting messages and 1 dead letter of all/old";
+    let said = site.ask("delete --binding all/old").await;
+    let question = "Delete 5000 waiting messages, 1 dead letter and 0 archived messages";
     assert!(
         said.code == 2 && said.err.contains(question),
         "{}",
         said.all()
     );
     let admin = Admin(site.admin.port());
-    let unconfirmed = admin.ask("POST", "/queues/all/old/purge", "{}").await;
+    let unconfirmed = admin.ask("POST", "/messages/delete", "{}").await;
     assert!(
         unconfirmed.body.contains("confirmation-needed"),
         "{unconfirmed:?}"
     );
 
-    let purged = site.run("queue purge all/old --yes").await;
-    assert_eq!(
-        purged,
-        "purge of queue all/old: done; 5001 of 5001 deleted\n"
-    );
+    let deleted = site.run("delete --binding all/old --yes").await;
+    assert!(deleted.contains("done; 5001 of 5001 deleted"), "{deleted}");
     let ledger = site.ledger("old", BindingLedger::is_drained).await;
     assert_eq!(
         (ledger.carried_over, ledger.dropped, ledger.deleted),
         (5_001, 5_000, 1)
     );
     let dropped = site.run("find --state dropped --limit 10000").await;
-    assert_eq!(dropped.matches("an operator has purged").count(), 5_000);
+    assert_eq!(dropped.matches("an operator has deleted").count(), 5_000);
     assert!(site.run("find t/dead").await.contains("deleted by admin"));
     assert!(site.run("actions").await.contains("5001 of 5001"));
     site.ledger("new", |ledger| ledger.queued >= 1).await;

@@ -67,7 +67,7 @@ impl OutcomeWatch {
         }
     }
 
-    /// Forgets the messages: another replica has sent them, or an operator has purged them.
+    /// Forgets the messages: another replica has sent them, or an operator has deleted them.
     pub(super) fn clear(&mut self) {
         self.waiting.clear();
     }

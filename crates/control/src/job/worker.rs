@@ -51,13 +51,6 @@ struct BindingProgress {
 
 impl JobWorker {
     pub(super) async fn run(self) -> JobState {
-        let waiting = match self.cancelled.run_until_cancelled(self.purge()).await {
-            Some(Ok(purged)) => purged,
-            None | Some(Err(ControlError::Store(StoreError::Closed))) => {
-                return JobState::Cancelled;
-            }
-            Some(Err(failure)) => return JobState::Failed(failure),
-        };
         let store = &*self.shared.runtime.store;
         let bindings = self.shared.bindings(&self.filter);
         let progress = |binding: &BindingKey| BindingProgress {
@@ -75,8 +68,7 @@ impl JobWorker {
         // estimate. Reading changes nothing, so it can be cancelled at any time.
         let found = self.cancelled.run_until_cancelled(join(among, ends)).await;
         if let Some((Ok(among), _)) = found {
-            self.shared
-                .change_job(self.id, |job| job.among = waiting + among);
+            self.shared.change_job(self.id, |job| job.among = among);
         }
         let ended = join_all(
             tracks
@@ -88,7 +80,23 @@ impl JobWorker {
             _ if self.cancelled.is_cancelled() => JobState::Cancelled,
             Some(StoreError::Closed) => JobState::Cancelled,
             Some(failure) => JobState::Failed(ControlError::Store(failure)),
+            None if self.kind == JobKind::Delete => self.scrub().await,
             None => JobState::Done,
+        }
+    }
+
+    async fn scrub(&self) -> JobState {
+        match self
+            .cancelled
+            .run_until_cancelled(self.shared.scrub())
+            .await
+        {
+            None => JobState::Cancelled,
+            Some(Err(failure)) => JobState::Failed(failure),
+            Some(Ok(notes)) => {
+                self.shared.change_job(self.id, |job| job.notes = notes);
+                JobState::Done
+            }
         }
     }
 
@@ -96,9 +104,6 @@ impl JobWorker {
     async fn run_binding(&self, mut progress: BindingProgress) -> Result<(), StoreError> {
         while !self.cancelled.is_cancelled() {
             let turn = self.turn.lock().await;
-            if self.kind == JobKind::Purge && !self.may_purge(&progress.reader.binding) {
-                break;
-            }
             let began = Instant::now();
             let wait = self.run_turn(&mut progress).await?;
             let ended = Instant::now();
@@ -201,7 +206,7 @@ impl JobWorker {
                 break;
             }
             let change = match self.kind {
-                JobKind::Delete | JobKind::Purge => DeadLetterAction::Delete,
+                JobKind::Delete => DeadLetterAction::Delete,
                 JobKind::Redrive => DeadLetterAction::Redrive {
                     message_id: self.shared.new_id(),
                     facts: Some(*facts),
@@ -290,16 +295,10 @@ impl JobWorker {
     }
 
     /// Counts and reports the results of entries.
-    pub(super) fn on_results(&self, results: impl IntoIterator<Item = EntryResult>) {
+    fn on_results(&self, results: impl IntoIterator<Item = EntryResult>) {
         let results: Vec<_> = results.into_iter().collect();
         self.shared.change_job(self.id, |job| {
-            for EntryResult { outcome, .. } in &results {
-                if outcome.is_success() {
-                    job.done += 1;
-                } else {
-                    *job.failed.entry(outcome.as_str()).or_insert(0) += 1;
-                }
-            }
+            job.count(&results);
         });
         if self.kind == JobKind::Redrive {
             // An unanswered entry is counted when it moves.

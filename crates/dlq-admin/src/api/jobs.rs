@@ -20,7 +20,7 @@ use crate::audit::{AuditGuard, AuditRecord};
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{Json, Path, Query};
-use crate::types::{HeldUpView, JobOutcomesView, JobView, List};
+use crate::types::{DeletedView, HeldUpView, JobOutcomesView, JobView, List};
 
 /// Writes what a job does to the audit log.
 #[derive(Debug)]
@@ -111,7 +111,7 @@ pub(crate) async fn begin(
     kind: JobKind,
     filter: DeadLetterFilter,
 ) -> Result<Response, Problem> {
-    let record = app.audit(who, kind.as_str(), about(kind, &filter));
+    let record = app.audit(who, kind.as_str(), FilterDisplay(&filter));
     let control = app.control.clone();
     let start =
         move |audited: Arc<JobAudit>| ready(control.start_observed_job(kind, filter, audited));
@@ -171,20 +171,13 @@ impl JobObserver for JobAudit {
     }
 }
 
-/// The entries of a job, in words.
-fn about(kind: JobKind, filter: &DeadLetterFilter) -> String {
-    match filter.whole_binding() {
-        Some(key) if kind == JobKind::Purge => format!("queue {key}"),
-        _ => FilterDisplay(filter).to_string(),
-    }
-}
-
 fn summary(job: &JobStatus) -> String {
     if let JobState::Failed(why) = &job.state {
         error!(
             event = "job_failed",
             job = %job.id,
             error = %why,
+            cause = std::error::Error::source(why).map(tracing::field::display),
             "start the job again for the remaining messages"
         );
     }
@@ -194,8 +187,12 @@ fn summary(job: &JobStatus) -> String {
     let refused = refused
         .map(|count| format!(", {count} refused"))
         .unwrap_or_default();
+    let archived = Some(job.deleted.archived).filter(|count| *count > 0);
+    let archived = archived
+        .map(|count| format!(" ({count} in the archive)"))
+        .unwrap_or_default();
     format!(
-        "{state}: {} of {}, {failed} failed{refused}",
+        "{state}: {} of {}{archived}, {failed} failed{refused}",
         job.done, job.matched
     )
 }
@@ -217,10 +214,19 @@ impl From<JobStatus> for JobView {
             by: held.by.as_str().to_owned(),
             since: held.since.to_string(),
         });
+        let deleted = matches!(job.task, JobTask::Delete { .. }).then_some(DeletedView {
+            waiting: job.deleted.waiting,
+            dead_letters: job.deleted.dead_letters,
+            archived: job.deleted.archived,
+        });
         let (kind, about, of_dead_letters, dry_run) = match job.task {
-            JobTask::DeadLetters(kind, filter) => {
-                (kind.as_str(), about(kind, &filter), true, false)
-            }
+            JobTask::DeadLetters(kind, filter) => (
+                kind.as_str(),
+                FilterDisplay(&filter).to_string(),
+                true,
+                false,
+            ),
+            JobTask::Delete { about, dry_run } => ("delete", about, false, dry_run),
             JobTask::Resend {
                 about,
                 of_dead_letters,
@@ -249,6 +255,7 @@ impl From<JobStatus> for JobView {
                 deferred: job.outcomes.deferred,
                 dropped: job.outcomes.dropped,
             },
+            deleted,
             notes: failure.into_iter().chain(job.notes).collect(),
             state: job.state.as_str().to_owned(),
             among: job.among,

@@ -1,19 +1,17 @@
-//! Queues without a binding: gives them to another binding, or purges them.
+//! Queues without a binding: gives them to another binding.
 
 use std::sync::Arc;
 
 use axum::extract::{Request, State};
-use axum::response::Response;
-use bridge_control::{ControlError, DeadLetterFilter, JobKind};
+use bridge_control::ControlError;
 use bridge_core::BindingKey;
 
-use super::jobs;
 use super::replicas::synchronize_now;
 use crate::app::AppState;
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{self, Json, Path, Query};
-use crate::types::{JobView, PurgeRequest, ReassignRequest, ReassignResponse};
+use crate::types::{ReassignRequest, ReassignResponse};
 
 /// Give the waiting messages and the dead letters of an orphaned queue to another binding.
 ///
@@ -32,13 +30,15 @@ use crate::types::{JobView, PurgeRequest, ReassignRequest, ReassignResponse};
 pub(crate) async fn reassign(
     State(app): State<Arc<AppState>>,
     who: Principal,
-    Path(path): Path<(String, String)>,
+    Path((route, binding)): Path<(String, String)>,
     query: Query,
     request: Request,
 ) -> Result<Json<ReassignResponse>, Problem> {
     query.end()?;
     let input: ReassignRequest = request::json(request).await?;
-    let from = unused_by_others(&app, &path).await?;
+    let from = format!("{route}/{binding}").parse::<BindingKey>();
+    let from = from.map_err(|_| ControlError::NoSuchQueue)?;
+    require_unused_by_others(&app, &from).await?;
     let to = input.to.parse::<BindingKey>().ok();
     let to = to.filter(|to| app.bridge.described().binding(to).is_some());
     let to = to.ok_or_else(|| {
@@ -60,54 +60,20 @@ pub(crate) async fn reassign(
     moved.await.map(Json)
 }
 
-/// Delete the waiting messages and the dead letters of an orphaned queue. They cannot be restored.
-///
-/// If replicas share their queue, the job deletes the messages that wait at this replica, and the
-/// dead letters of all. The status is 409 if the configuration of this replica or of another one has
-/// the binding.
-#[utoipa::path(
-    post, path = "/api/v1/queues/{route}/{binding}/purge", tag = "delivery",
-    operation_id = "purge", request_body = PurgeRequest,
-    params(("route" = String, Path), ("binding" = String, Path)),
-    responses(
-        (status = 202, description = "A job has begun", body = JobView),
-        (status = "default", description = "An error: nothing was changed", body = ProblemDetails,
-         content_type = "application/problem+json"),
-    ),
-)]
-pub(crate) async fn purge(
-    State(app): State<Arc<AppState>>,
-    who: Principal,
-    Path(path): Path<(String, String)>,
-    query: Query,
-    request: Request,
-) -> Result<Response, Problem> {
-    query.end()?;
-    let input: PurgeRequest = request::json(request).await?;
-    let key = unused_by_others(&app, &path).await?;
-    if !input.confirm {
-        let detail = "purged messages cannot be restored: set `confirm` to true";
-        return Err(Problem::new(ProblemKind::ConfirmationNeeded, detail).field("confirm"));
-    }
-    jobs::begin(&app, &who, JobKind::Purge, DeadLetterFilter::of(&key)).await
-}
-
-/// The binding in a path, unless another replica has it. During a rollout, a replica with the old
-/// file sees messages of bindings that only the new file has.
-async fn unused_by_others(
+/// Checks that no other replica has the binding. During a rollout, a replica with the old file sees
+/// messages of bindings that only the new file has.
+pub(super) async fn require_unused_by_others(
     app: &AppState,
-    (route, binding): &(String, String),
-) -> Result<BindingKey, Problem> {
-    let key = format!("{route}/{binding}").parse::<BindingKey>();
-    let key = key.map_err(|_| ControlError::NoSuchQueue)?;
+    key: &BindingKey,
+) -> Result<(), Problem> {
     synchronize_now(app).await?;
-    let queue = app.control.queue_key(&key).to_string();
+    let queue = app.control.queue_key(key).to_string();
     let others = app.others.lock();
     let user = others.views.iter().find(|replica| {
         let mut bindings = replica.bindings.as_array().into_iter().flatten();
         bindings.any(|view| view.get("queue_id").is_some_and(|id| *id == queue))
     });
-    user.map_or(Ok(key.clone()), |replica| {
+    user.map_or(Ok(()), |replica| {
         let detail = format!(
             "the configuration of replica {} has the binding {key}; wait until all replicas use the \
              same file",

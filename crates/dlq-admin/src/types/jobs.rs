@@ -28,6 +28,32 @@ pub struct ResendRequest {
     pub confirm: bool,
 }
 
+/// The messages to delete.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct DeleteMessagesRequest {
+    /// Selects messages, as in a search. With a route, a binding, a state, a reason or entries, it
+    /// selects only stored messages, and the archive loses only their originals.
+    pub filter: MessageQuery,
+    /// Leave the archive as it is.
+    pub keep_archive: bool,
+    /// Only count.
+    pub dry_run: bool,
+    /// An empty selection deletes all messages. It needs `true` here.
+    pub confirm: bool,
+}
+
+/// Where the messages of a delete were. A message counts once for each binding that has it.
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize, ToSchema)]
+pub struct DeletedView {
+    /// Queued and deferred messages.
+    pub waiting: u64,
+    /// Dead letters.
+    pub dead_letters: u64,
+    /// Messages of the archive.
+    pub archived: u64,
+}
+
 /// What became of the messages that a job has put into a queue. The others still waited there when it ended.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize, ToSchema)]
 pub struct JobOutcomesView {
@@ -48,7 +74,7 @@ pub struct JobOutcomesView {
 pub struct JobView {
     /// The id of the job.
     pub id: String,
-    /// `redrive`, `delete`, `purge` or `resend`. A purge also counts waiting messages.
+    /// `redrive`, `delete` or `resend`.
     pub kind: String,
     /// The selected messages, in words.
     pub about: String,
@@ -75,6 +101,9 @@ pub struct JobView {
     /// What became of its messages.
     #[serde(default)]
     pub outcomes: JobOutcomesView,
+    /// What a delete of messages has deleted, or would delete.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deleted: Option<DeletedView>,
     /// Why it has failed, and what else an operator should know, such as gaps in the archive.
     #[serde(default)]
     pub notes: Vec<String>,

@@ -20,12 +20,3 @@ pub struct ReassignResponse {
     /// The binding that has its messages now.
     pub to: String,
 }
-
-/// Deletes all messages of a removed binding.
-#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct PurgeRequest {
-    /// Must be true, because the messages cannot be restored.
-    #[serde(default)]
-    pub confirm: bool,
-}

@@ -43,7 +43,7 @@ const CALLS: &[(&str, &str, AccessRole)] = &[
     ("POST", "/dead-letters/import", Admin),
     ("POST", "/routes/{route}/inject", Admin),
     ("POST", "/queues/{route}/{binding}/reassign", Admin),
-    ("POST", "/queues/{route}/{binding}/purge", Admin),
+    ("POST", "/messages/delete", Admin),
     ("POST", "/config/reload", Admin),
     ("POST", "/config/plan", Admin),
     ("POST", "/leave", Admin),

@@ -18,7 +18,7 @@ use parking_lot::{Mutex, MutexGuard, RwLock};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
-pub use self::operator::{GiveUpError, InjectError, inject};
+pub use self::operator::{BindingPurge, GiveUpError, InjectError, inject};
 use crate::delivery::lane::{Lane, LaneConfig, LaneStatus};
 use crate::delivery::order::EntryHandle;
 use crate::delivery::queues::BindingQueues;

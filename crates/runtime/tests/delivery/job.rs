@@ -318,9 +318,7 @@ async fn a_job_that_is_cancelled_counts_what_was_answered_of_its_last_batch() {
             let moved = Some(("outcome", "moved"));
             let answered = match kind {
                 JobKind::Redrive => fixture.metric("redrive_total", 0, moved),
-                JobKind::Delete | JobKind::Purge => {
-                    fixture.metric("dead_letters_deleted_total", 0, None)
-                }
+                JobKind::Delete => fixture.metric("dead_letters_deleted_total", 0, None),
             };
             (fixture.store.moves(), answered) == (before + 32, 10)
         })

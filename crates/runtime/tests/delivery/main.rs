@@ -12,6 +12,7 @@
 mod bounds;
 mod catching_up;
 mod deferral;
+mod delete;
 mod drain;
 mod expiry;
 mod find;

@@ -1,4 +1,4 @@
-//! Redrives and deletes dead letters, of a running bridge or in the data folder of a stopped one.
+//! Redrives dead letters, of a running bridge or in the data folder of a stopped one.
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;
@@ -7,11 +7,8 @@ use std::time::Duration;
 use anyhow::bail;
 use bridge_control::MAX_PER_CALL;
 use bridge_dlq_admin::client as api;
-use bridge_dlq_admin::types::{
-    DeadLetterTotal, DeleteRequest, DeleteResponse, MessageQuery, RedriveRequest, RedriveResponse,
-};
+use bridge_dlq_admin::types::{DeadLetterTotal, MessageQuery, RedriveRequest, RedriveResponse};
 use clap::Args;
-use serde_json::json;
 
 use super::originals;
 use crate::args::selection::SelectionArgs;
@@ -21,7 +18,7 @@ use crate::commands::{confirm, jobs};
 use crate::exit::UsageError;
 use crate::output::{self, Column, Text, format};
 
-/// The most dead letters that one call redrives or deletes. For more, the bridge makes a job that
+/// The most dead letters that one call redrives. For more, the bridge makes a job that
 /// works slowly enough not to delay live messages.
 const JOB_THRESHOLD: u64 = 1_000;
 /// Of dead letters that are named by their ids, so many are looked at for an advice.
@@ -29,7 +26,7 @@ const MAX_ADVISED: usize = 5;
 /// Up to this many results, each one has a line. If there are more, only failures have a line.
 const MAX_FULL_LISTING: usize = 100;
 
-/// The arguments that `redrive` and `delete` have in common.
+/// The arguments that choose the dead letters and the bridge.
 #[derive(Debug, Args)]
 struct ChangeArgs {
     #[command(flatten)]
@@ -75,34 +72,13 @@ pub(crate) struct RedriveArgs {
     wait: Option<Duration>,
 }
 
-/// The arguments of `mqtt-bridge dead-letters delete`.
-#[derive(Debug, Args)]
-pub(crate) struct DeleteArgs {
-    #[command(flatten)]
-    common: ChangeArgs,
-    /// Only show how many dead letters would be deleted; `list` with the same filter shows them
-    #[arg(long)]
-    dry_run: bool,
-}
-
 /// Redrives the chosen dead letters, in one call or as a job.
 pub(super) fn redrive(args: &RedriveArgs) -> anyhow::Result<ExitCode> {
     let common = &args.common;
-    let DeleteRequest {
-        ids,
-        filter,
-        limit,
-        confirm,
-        job,
-    } = common.request()?;
     let dry_run = args.dry_run;
     let request = RedriveRequest {
-        ids,
-        filter,
-        limit,
-        confirm,
         dry_run,
-        job,
+        ..common.request()?
     };
     common.connect(async |client| {
         if !common.json {
@@ -141,41 +117,10 @@ pub(super) fn redrive(args: &RedriveArgs) -> anyhow::Result<ExitCode> {
     })
 }
 
-/// Deletes the chosen dead letters, in one call or as a job.
-pub(super) fn delete(args: &DeleteArgs) -> anyhow::Result<ExitCode> {
-    let common = &args.common;
-    let request = common.request()?;
-    if args.dry_run && request.ids.is_some() {
-        let wrong = "--dry-run counts what a filter matches; `list` with these ids shows them";
-        return Err(UsageError(wrong.to_owned()).into());
-    }
-    common.connect(async |client| {
-        let total = common.count(client, request.filter.as_ref()).await?;
-        let (letters, target) = (describe(total), client.target());
-        if args.dry_run && common.json {
-            return output::print_json(
-                &json!({ "would_delete": total.total, "is_exact": total.total_is_exact }),
-            );
-        }
-        if args.dry_run {
-            return output::print(format!("{letters} would be deleted\n"));
-        }
-        if !common.yes && !confirm::ask(&format!("Delete {letters} of {target} for good"))? {
-            return confirm::nothing_done();
-        }
-        if common.needs_job(total) {
-            return jobs::start(client, api::delete_job(request), common.detach, common.json).await;
-        }
-        client
-            .print(api::delete(&request), common.json, render_delete)
-            .await
-    })
-}
-
 impl ChangeArgs {
-    /// The chosen dead letters. A redrive chooses them with the same fields.
-    fn request(&self) -> anyhow::Result<DeleteRequest> {
-        let (mut request, filter) = (DeleteRequest::default(), self.selection.query()?);
+    /// The chosen dead letters.
+    fn request(&self) -> anyhow::Result<RedriveRequest> {
+        let (mut request, filter) = (RedriveRequest::default(), self.selection.query()?);
         let only_ids = MessageQuery {
             entry: filter.entry.clone(),
             ..MessageQuery::default()
@@ -293,22 +238,10 @@ fn render_redrive(response: RedriveResponse, verb: &str) -> Text {
     text
 }
 
-fn render_delete(response: DeleteResponse) -> Text {
-    let shows_all = response.results.len() <= MAX_FULL_LISTING;
-    let results = response.results.into_iter();
-    let shown = results.filter(|result| shows_all || result.outcome != "deleted");
-    let mut text = Text::default();
-    let rows = shown.map(|result| [result.id, result.outcome]);
-    text.table(["id", "outcome"].map(Column::Left), rows);
-    text.line(format!(
-        "{} of {} deleted",
-        response.deleted, response.requested
-    ));
-    text
-}
-
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
@@ -322,16 +255,6 @@ mod tests {
             render_redrive(serde_json::from_value(response).unwrap(), "moved").as_str(),
             "  id       outcome     verdict\n  a~b~151  queue_full\n  a~b~152  moved       refused\n\
              151 of 152 moved: refused 1\n"
-        );
-    }
-
-    #[test]
-    fn a_deletion_has_no_empty_columns() {
-        let results = json!([{ "id": "a~b~1", "outcome": "deleted" }]);
-        let response = json!({ "requested": 1, "deleted": 1, "results": results });
-        assert_eq!(
-            render_delete(serde_json::from_value(response).unwrap()).as_str(),
-            "  id     outcome\n  a~b~1  deleted\n1 of 1 deleted\n"
         );
     }
 }

@@ -114,7 +114,7 @@ async fn list(
 }
 
 /// Says so if another replica may have further dead letters.
-pub(super) async fn mention_other_replica(client: &AdminClient) -> anyhow::Result<()> {
+pub(crate) async fn mention_other_replica(client: &AdminClient) -> anyhow::Result<()> {
     // The command is done, so a failure of this call must not change its exit status.
     let bridge = client.call(api::bridge()).await;
     if bridge.is_ok_and(|it| it.role.is_some() && it.replica.is_none()) {

@@ -1,18 +1,17 @@
-//! `mqtt-bridge queue reassign` and `purge`: the two ways to end a queue that has no binding.
+//! `mqtt-bridge queue reassign`: gives a queue that has no binding to another one.
 
 use std::process::ExitCode;
 
 use bridge_core::{BindingKey, QueueId};
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::MessageQuery;
-use bridge_runtime::ConditionType;
 use clap::Args;
 
 use crate::args::{HEADING, RemoteArgs};
 use crate::client::{AdminClient, local, remote};
 use crate::commands::bindings::parse_binding;
-use crate::commands::{confirm, jobs};
-use crate::output::{self, format};
+use crate::commands::confirm;
+use crate::output::format;
 
 /// The arguments that choose the queue.
 #[derive(Debug, Args)]
@@ -41,24 +40,11 @@ pub(crate) struct ReassignArgs {
     common: UnboundArgs,
 }
 
-/// The arguments of `mqtt-bridge queue purge`.
-#[derive(Debug, Args)]
-pub(crate) struct PurgeArgs {
-    /// Do not wait for the end of the job
-    #[arg(long)]
-    detach: bool,
-    #[command(flatten)]
-    common: UnboundArgs,
-}
-
 /// Gives the queue to another binding.
 pub(super) fn reassign(args: &ReassignArgs) -> anyhow::Result<ExitCode> {
     let (common, from, to) = (&args.common, &args.common.queue, &args.to);
     let command = async |client: &AdminClient| {
-        if !common
-            .confirmed(client, "Give", &format!("to {to}"))
-            .await?
-        {
+        if !common.confirmed(client, to).await? {
             return confirm::nothing_done();
         }
         let render = |_| format!("{to} has the messages of {from} now\n");
@@ -72,40 +58,15 @@ pub(super) fn reassign(args: &ReassignArgs) -> anyhow::Result<ExitCode> {
     remote::connect(&common.remote.connection, command)
 }
 
-/// Deletes the messages of the queue.
-pub(super) fn purge(PurgeArgs { detach, common }: &PurgeArgs) -> anyhow::Result<ExitCode> {
-    remote::connect(&common.remote.connection, async |client| {
-        if !common.confirmed(client, "Delete", "for good").await? {
-            return confirm::nothing_done();
-        }
-        let call = api::purge_queue(&common.queue);
-        let status = jobs::start(client, call, *detach, common.remote.json).await?;
-        // The list has the condition of another replica only when this one does not have it.
-        let name = common.queue.to_string();
-        for condition in client.call(api::conditions()).await?.items {
-            if let Some(replica) = &condition.replica
-                && condition.kind == ConditionType::QueueOrphaned.as_str()
-                && condition.bindings.contains(&name)
-            {
-                output::eprint(format!(
-                    "replica {} still shows messages of {name}: purge them there too\n",
-                    output::escape(replica)
-                ))?;
-            }
-        }
-        Ok(status)
-    })
-}
-
 impl UnboundArgs {
-    /// Asks a question that begins with `verb`, names the messages, and ends with `end`.
-    async fn confirmed(&self, client: &AdminClient, verb: &str, end: &str) -> anyhow::Result<bool> {
+    /// Asks whether to give the messages to the binding `to`.
+    async fn confirmed(&self, client: &AdminClient, to: &BindingKey) -> anyhow::Result<bool> {
         if self.yes {
             return Ok(true);
         }
         let (key, target) = (&self.queue, client.target());
         if client.is_local() {
-            return confirm::ask(&format!("{verb} all messages of {key} in {target} {end}"));
+            return confirm::ask(&format!("Give all messages of {key} in {target} to {to}"));
         }
         let removed = client.call(api::bridge()).await?.removed_bindings;
         // The bridge shows the whole name of a queue only if the short one is ambiguous.
@@ -125,7 +86,7 @@ impl UnboundArgs {
         };
         let dead = client.call(api::dead_letter_total(&filter)).await?.total;
         confirm::ask(&format!(
-            "{verb} {} and {} of {key} at {target} {end}",
+            "Give {} and {} of {key} at {target} to {to}",
             format::count(removed.waiting, "waiting message"),
             format::count(dead, "dead letter"),
         ))

@@ -32,7 +32,8 @@ fn configured(folder: &Path) {
 fn done(folder: &Path, commands: &[&str]) -> String {
     let commands: Vec<_> = commands
         .iter()
-        .map(|command| format!("dead-letters {command} --offline --config bridge.yaml"))
+        .map(|command| command.replacen("redrive", "dead-letters redrive", 1))
+        .map(|command| command + " --offline --config bridge.yaml")
         .collect();
     let commands: Vec<&str> = commands.iter().map(String::as_str).collect();
     let all = asked(folder, &commands);
@@ -58,12 +59,30 @@ async fn dead_letters_are_redriven_and_deleted_while_no_bridge_runs() {
             "redrive --all",
             "redrive --all --yes",
             "redrive telemetry~cloud~7 alarms~cloud~9 --yes",
-            "delete --route alarms --dry-run",
-            "delete --route alarms --yes",
-            "delete --all --yes --json",
         ],
     );
     insta::assert_snapshot!("offline_changing", answers);
+    for (command, code, words) in [
+        (
+            "delete --route alarms --dry-run",
+            0,
+            "1 of 1 would be deleted",
+        ),
+        (
+            "delete --route alarms --yes",
+            0,
+            "what=\"alarms~cloud~9\" outcome=\"deleted",
+        ),
+        ("delete alarms~cloud~9 --yes", 1, "1 not: not_found 1"),
+        ("delete --state dead_letter --yes", 0, "0 of 0 deleted"),
+    ] {
+        let answer = done(folder.path(), &[command]);
+        let status = format!("exit status {code}");
+        assert!(
+            answer.contains(&status) && answer.contains(words),
+            "{answer}"
+        );
+    }
     let mut snapshot = JournalSnapshot::of(&folder.path().join("data")).unwrap();
     let key: BindingKey = "telemetry/cloud@up@plant-7".parse().unwrap();
     let queue = snapshot.entries(&key, View::Queue);

@@ -56,14 +56,7 @@ async fn actions_have_names_and_a_published_checkpoint_shows_that_they_were_remo
     let mut ids = site.refused(&["bad/1", "bad/2"]).await;
     ids.reverse();
 
-    let delete = [
-        "dead-letters",
-        "delete",
-        &ids[0],
-        "--yes",
-        "--url",
-        &site.url(),
-    ];
+    let delete = ["delete", &ids[0], "--yes", "--url", &site.url()];
     let deleted = run(&delete, &[("BRIDGE_ADMIN_TOKEN", ALICE)], b"").await;
     assert_eq!(deleted.code, 0, "{}", deleted.all());
     let found = site.ask("find bad/1").await;
@@ -83,11 +76,7 @@ async fn actions_have_names_and_a_published_checkpoint_shows_that_they_were_remo
 
     site.bridge.sigterm();
     site.bridge.wait().await;
-    let deleted = command(&format!(
-        "dead-letters delete {} --yes --offline -c {config}",
-        ids[1]
-    ))
-    .await;
+    let deleted = command(&format!("delete {} --yes --offline -c {config}", ids[1])).await;
     assert_eq!(deleted.code, 0, "{}", deleted.all());
     let found = command(&format!("find bad/2 --data-dir {data}")).await;
     let by_user = format!(

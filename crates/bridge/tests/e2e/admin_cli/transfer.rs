@@ -61,8 +61,8 @@ async fn what_is_exported_is_imported_again_also_out_of_the_folder() {
     assert_eq!(redriven.code, 2);
     assert!(redriven.err.contains("use --offline"), "{}", redriven.err);
 
-    let deleted = site.ask("dead-letters delete --all --yes").await;
-    assert_eq!(deleted.out.lines().last(), Some("3 of 3 deleted"));
+    let deleted = site.ask("delete --state dead_letter --yes").await;
+    assert!(deleted.out.contains("3 of 3 deleted"), "{}", deleted.all());
     let imported = site.ask(&format!("dead-letters import {file}")).await;
     assert_eq!(
         (imported.code, imported.out.as_str()),

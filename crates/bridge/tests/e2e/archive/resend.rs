@@ -149,11 +149,7 @@ async fn status_counts_dead_letters_by_reason_and_forgets_a_reason_that_has_none
     .await;
     assert_says(&redriven, &["no original was kept"]);
 
-    output(
-        &line.installation,
-        "dead-letters delete --reason step_failed --yes",
-    )
-    .await;
+    output(&line.installation, "delete --reason step_failed --yes").await;
     wait_for("the reason is gone", TIMEOUT, async || {
         let status = command(&line.installation, &["status"]).await.out;
         (status.contains("not_authorized") && !status.contains("step_failed")).then_some(())

@@ -262,8 +262,8 @@ async fn the_question_about_an_orphaned_queue_counts_its_messages_by_either_name
         .await;
     bridge.until_condition("queue_orphaned", "r/out").await;
     for name in ["r/out", "r/out@cloud@test"] {
-        for command in ["purge", "reassign --to r/next"] {
-            let said = bridge.ask(&format!("queue {command} {name}")).await;
+        for command in ["delete --binding", "queue reassign --to r/next"] {
+            let said = bridge.ask(&format!("{command} {name}")).await;
             assert!(said.err.contains("20 waiting messages"), "{}", said.all());
         }
     }

@@ -180,7 +180,7 @@ async fn the_queues_of_removed_bindings_are_reassigned_and_purged() {
     desk.click("button", "Purge").await;
     browser.find("//*[@id='ask-sure']").await.click().await;
     desk.click("button", "Delete for good").await;
-    browser.sees("queue old/b").await;
+    browser.sees("but not in the archive").await;
     desk.go("#/").await;
     browser.sees("All is well").await;
     assert_eq!(desk.violations().await, Vec::<String>::new());

@@ -56,7 +56,7 @@ async fn empty_and_stop(installation: &Installation, bridge: BridgeProcess) {
     .await;
     run(
         installation,
-        &format!("dead-letters delete {selection} --yes"),
+        &format!("delete --state dead_letter {selection} --keep-archive --yes"),
     )
     .await;
     stop(bridge).await;

@@ -5,7 +5,10 @@ use bridge_testkit::{BindingLedger, RawClient, RawPublish, wait_for};
 use crate::replicas::group::{Group, Reading, TIMEOUT};
 
 const SENT: u64 = 400;
-const PURGE: (&str, &str) = ("queues/all/out/purge", r#"{"confirm":true}"#);
+const PURGE: (&str, &str) = (
+    "messages/delete",
+    r#"{"filter":{"route":"all","binding":"out"}}"#,
+);
 const REASSIGN: (&str, &str) = ("queues/all/out/reassign", r#"{"to":"all/next"}"#);
 
 /// Two replicas, each with messages of the paused binding `all/out`. The last one is a retained value.
@@ -120,7 +123,7 @@ async fn a_queue_is_reassigned_at_all_replicas_but_not_during_the_rollout() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_purge_takes_the_messages_of_its_replica_and_those_of_an_ended_one_stay() {
+async fn a_delete_takes_the_messages_of_its_replica_and_those_of_an_ended_one_stay() {
     let mut group = with_backlog().await;
     group.finish_rollout(&[0, 1]).await;
     let mut purged = 0;
@@ -147,9 +150,10 @@ async fn a_purge_takes_the_messages_of_its_replica_and_those_of_an_ended_one_sta
         group
             .until_answer(0, &path, r#""state":"done""#, true)
             .await;
-        let done = group.ask(0, "GET", &path, "").await["done"]
-            .as_u64()
-            .unwrap();
+        let job = group.ask(0, "GET", &path, "").await;
+        let done = job["done"].as_u64().unwrap();
+        let elsewhere = job["failed"]["at_other_replica"].as_u64().unwrap_or(0);
+        assert_eq!(elsewhere, SENT + 1 - purged - done, "{job}");
         assert!((1..SENT).contains(&done), "{done}");
         purged += done;
         group.until_stored(SENT + 1 - purged).await;

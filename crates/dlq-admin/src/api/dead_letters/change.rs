@@ -105,6 +105,7 @@ pub(crate) async fn redrive(
 
 /// Delete dead letters. They cannot be restored.
 ///
+/// Their payloads leave the store too. Their originals stay in the archive: see `POST /api/v1/messages/delete`.
 /// The status is 200 if all of them were deleted, and 207 if one was not.
 #[utoipa::path(
     post, path = "/api/v1/dead-letters/delete", tag = "dead letters", operation_id = "delete",
@@ -114,7 +115,7 @@ pub(crate) async fn redrive(
         (status = 202, description = "A job has begun", body = JobView),
         (status = 207, description = "At least one was not deleted: each result says why",
          body = DeleteResponse),
-        (status = "default", description = "An error: nothing was changed", body = ProblemDetails,
+        (status = "default", description = "An error", body = ProblemDetails,
          content_type = "application/problem+json"),
     ),
 )]
@@ -143,7 +144,14 @@ pub(crate) async fn delete(
         let deleted = results.iter().filter(|result| result.outcome.is_success());
         let deleted = deleted.count();
         act.record_outcomes(results.iter().map(audit_outcome));
-        act.ended(format_args!("{deleted} of {} deleted", results.len()));
+        let summary = format!("{deleted} of {} deleted", results.len());
+        if deleted > 0
+            && let Err(error) = control.scrub().await
+        {
+            act.ended(format_args!("{summary}; {error}"));
+            return Err(error.into());
+        }
+        act.ended(summary);
         Ok((results, deleted))
     });
     let (results, deleted) = deleted.await?;

@@ -7,9 +7,10 @@
 use std::sync::Arc;
 
 use bridge_core::{
-    Acknowledge, DeadLetterInfo, DeferInfo, MessageId, Placement, PutTarget, Quantity, Receipt,
-    Seq, StoredMessage, Timestamp,
+    Acknowledge, DeadLetterInfo, DeferInfo, DeliveryStore as _, MessageId, Placement, PutTarget,
+    Quantity, Receipt, Seq, StoredEntry, StoredMessage, Timestamp,
 };
+use bridge_trail::DropPolicy;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::{RunningBinding, in_one_order, put};
@@ -32,6 +33,46 @@ pub enum GiveUpError {
     DeadLettersFull,
     /// The message is in flight, or the store is moving it.
     BeingSent,
+}
+
+/// Drops waiting messages that were read from the store while this value exists. A binding must
+/// have only one at a time.
+#[derive(Debug)]
+pub struct BindingPurge(Arc<RunningBinding>);
+
+impl BindingPurge {
+    /// Call this before the read.
+    pub fn begin(binding: Arc<RunningBinding>) -> Self {
+        binding.lock().begin_purge();
+        Self(binding)
+    }
+
+    /// Drops an entry of the queue or of the deferred messages, and returns whether it has. If not,
+    /// the message is in flight or has moved, and a later read shows where it is.
+    pub fn drop_entry(&self, entry: &StoredEntry) -> bool {
+        let binding = &self.0;
+        let mut lane = binding.lane();
+        let is_dropped = !binding.has_ended()
+            && if let Ok(message) = &entry.message {
+                lane.purge_waiting(entry.seq, message, entry.deferred.as_ref())
+            } else {
+                // The lane skips an entry that it cannot read.
+                lane.config().metrics.dropped_queued(DropPolicy::Purged);
+                true
+            };
+        if is_dropped {
+            // The worker settles it too, but perhaps after the caller's next flush.
+            binding.store.settle(&binding.queue_key, &[entry.seq]);
+        }
+        is_dropped
+    }
+}
+
+impl Drop for BindingPurge {
+    fn drop(&mut self) {
+        self.0.lock().end_purge();
+        self.0.wake();
+    }
 }
 
 /// Signals that a message of an operator is stored.

@@ -6,8 +6,9 @@ use std::time::Duration;
 use bridge_core::{
     DeadLetterInfo, DeferInfo, MessageId, Quantity, Reason, Seq, StoredMessage, Timestamp,
 };
+use bridge_trail::DropPolicy;
 
-use super::{Lane, UsageFn, WatchReceiver};
+use super::{Lane, LaneEffect, UsageFn, WatchReceiver};
 use crate::delivery::order::{
     DeliveryState, EntryGroup, EntryHandle, EntryOrigin, FailedAttempts, StorageState,
 };
@@ -112,11 +113,72 @@ impl Lane {
         message: &Arc<StoredMessage>,
         deferred: Option<&DeferInfo>,
     ) -> bool {
-        let key = self.config.key_of(message);
-        if self.entries.is_writing(message.id) || self.deferrals.is_pending(&key, Some(seq)) {
+        let Some(handle) = self.load_waiting(seq, message, deferred) else {
+            return false;
+        };
+        match self.entries.get(handle).map(|entry| &entry.delivery) {
+            Some(DeliveryState::Waiting | DeliveryState::Parked) => {
+                self.give_up(handle, Reason::GivenUpByOperator, None);
+                true
+            }
+            // Another call has just given it up.
+            Some(DeliveryState::GivenUp { info, .. }) => info.reason == Reason::GivenUpByOperator,
+            _ => false,
+        }
+    }
+
+    /// From now on, the lane notes which entries leave, for [`Lane::purge_waiting`].
+    pub(crate) fn begin_purge(&mut self) {
+        // The store does not know of these yet.
+        let settled = self.effects.iter().flat_map(|effect| match effect {
+            LaneEffect::Settle { done, .. } => done.as_slice(),
+            _ => &[],
+        });
+        let settled = settled.copied().collect();
+        self.prefetcher.set_operator_read(Some(settled));
+    }
+
+    pub(crate) fn end_purge(&mut self) {
+        self.prefetcher.set_operator_read(None);
+    }
+
+    /// Drops a message that was read from the store after [`Lane::begin_purge`]. Returns whether
+    /// that is possible. It is not if the message is in flight, is being moved, or may have left.
+    pub(crate) fn purge_waiting(
+        &mut self,
+        seq: Seq,
+        message: &Arc<StoredMessage>,
+        deferred: Option<&DeferInfo>,
+    ) -> bool {
+        if !self.prefetcher.is_still_stored(seq) {
             return false;
         }
-        let handle = self.entries.find_stored(seq).unwrap_or_else(|| {
+        let waiting = self.load_waiting(seq, message, deferred).filter(|handle| {
+            let delivery = self.entries.get(*handle).map(|entry| &entry.delivery);
+            matches!(
+                delivery,
+                Some(DeliveryState::Waiting | DeliveryState::Parked)
+            )
+        });
+        if let Some(handle) = waiting {
+            self.drop_message(handle, DropPolicy::Purged);
+        }
+        waiting.is_some()
+    }
+
+    /// The entry of a stored message, unless the store is writing or deferring it. If it is new, the
+    /// caller has to end it.
+    fn load_waiting(
+        &mut self,
+        seq: Seq,
+        message: &Arc<StoredMessage>,
+        deferred: Option<&DeferInfo>,
+    ) -> Option<EntryHandle> {
+        let key = self.config.key_of(message);
+        if self.entries.is_writing(message.id) || self.deferrals.is_pending(&key, Some(seq)) {
+            return None;
+        }
+        Some(self.entries.find_stored(seq).unwrap_or_else(|| {
             let mut entry = self.parked_entry(&key, seq, message.clone());
             if let Some(info) = deferred.filter(|_| entry.origin != EntryOrigin::Deferred) {
                 // The deferred messages of an earlier run have not been read yet.
@@ -127,16 +189,7 @@ impl Lane {
                 );
             }
             self.entries.insert(entry)
-        });
-        match self.entries.get(handle).map(|entry| &entry.delivery) {
-            Some(DeliveryState::Waiting | DeliveryState::Parked) => {
-                self.give_up(handle, Reason::GivenUpByOperator, None);
-                true
-            }
-            // Another call has just given it up.
-            Some(DeliveryState::GivenUp { info, .. }) => info.reason == Reason::GivenUpByOperator,
-            _ => false,
-        }
+        }))
     }
 
     pub(crate) fn watch(&mut self, id: MessageId) -> WatchReceiver {

@@ -46,6 +46,8 @@ pub(super) struct Prefetcher {
     /// Set while the other deferred messages of an earlier run have no room in memory.
     excess: Option<DeferredExcess>,
     running: Option<RunningRead>,
+    /// The entries that have left since a read of an operator began, while it runs.
+    operator_read: Option<BTreeSet<Seq>>,
     /// After a failure, no read begins before this monotonic time.
     retry_at: Duration,
     /// Whether the answer to a write ends that pause.
@@ -139,6 +141,7 @@ impl Prefetcher {
             deferred: cursor(usage.deferred),
             excess: None,
             running: None,
+            operator_read: None,
             retry_at: Duration::ZERO,
             awaits_write: false,
             failing: None,
@@ -233,6 +236,19 @@ impl Prefetcher {
         if let Some(running) = &mut self.running {
             running.removed.insert(seq);
         }
+        if let Some(removed) = &mut self.operator_read {
+            removed.insert(seq);
+        }
+    }
+
+    /// Begins a read of an operator, which may still return the entries `removed`. `None` ends it.
+    pub(super) fn set_operator_read(&mut self, removed: Option<BTreeSet<Seq>>) {
+        self.operator_read = removed;
+    }
+
+    /// Whether an entry that the read of an operator has returned is certainly still there.
+    pub(super) fn is_still_stored(&self, seq: Seq) -> bool {
+        (self.operator_read.as_ref()).is_some_and(|removed| !removed.contains(&seq))
     }
 
     /// Begins a read. Returns the view, the entry after which it begins, and the most entries.

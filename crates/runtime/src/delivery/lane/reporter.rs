@@ -214,7 +214,10 @@ impl Reporter {
     }
 
     pub(super) fn dropped(&mut self, entry: &LaneEntry, policy: DropPolicy, time: &AgeTracker) {
-        if !matches!(policy, DropPolicy::Step(_) | DropPolicy::Skipped) {
+        if !matches!(
+            policy,
+            DropPolicy::Step(_) | DropPolicy::Skipped | DropPolicy::Purged
+        ) {
             self.activity.last_drop = Some((policy, time.now().monotonic));
         }
         if entry.origin == EntryOrigin::Source && entry.is_unsent() {

@@ -157,7 +157,7 @@ condition_types! {
         "with volumes, restart the active replica when its own queues are empty, so that the standby sends its messages; with a shared queue, check the database: the queue of an ended replica is taken over when its lease ends";
     /// No binding of the configuration has the ids of a stored queue.
     QueueOrphaned "queue_orphaned", Warning, "BridgeQueueUnattended",
-        "`mqtt-bridge plan` lists these queues with their ids; give a binding and its session these ids again (with `retired: true`, it only delivers the queue), or run `mqtt-bridge queue reassign QUEUE --to ROUTE/BINDING` or `mqtt-bridge queue purge QUEUE`";
+        "`mqtt-bridge plan` lists these queues with their ids; give a binding and its session these ids again (with `retired: true`, it only delivers the queue), or run `mqtt-bridge queue reassign QUEUE --to ROUTE/BINDING` or `mqtt-bridge delete --binding QUEUE`";
     /// A broker may keep messages for a client id that no source has any more.
     SessionLeftBehind "session_left_behind", Warning, "BridgeQueueUnattended",
         "add a session with this client id, and put the name of that session into `from.moved_from` of the routes (some messages may come twice); to give its messages up, or if the broker uses the login as the client id, only add the client id to `removed`";

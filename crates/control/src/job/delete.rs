@@ -1,0 +1,367 @@
+//! Deletes messages everywhere: from queues, dead letters, the archive, and the files or tables
+//! behind them (decision 78).
+//!
+//! ```text
+//! count   archive ─► its matches ─► the store: matches, and what was made from those ─► their originals
+//! delete  these originals ─► the entries ─► the matches in the archive ─► scrub the store
+//! ```
+//!
+//! Whatever leads the job to a message is deleted after that message. So if the job is killed, a
+//! second one with the same selection finds the rest. The job has a thread of its own, because it
+//! reads the archive, and an expression may take milliseconds for each message.
+
+mod entries;
+mod selection;
+
+use std::collections::BTreeSet;
+use std::ops::ControlFlow;
+use std::sync::Arc;
+
+use bridge_core::{MessageId, StoreError};
+use bridge_trail::{ArchiveQuery, ArchivedMessage, ErasedPart};
+use tokio::runtime::Handle;
+use tokio::task::spawn_blocking;
+use tokio_util::sync::CancellationToken;
+
+use self::selection::{DeleteSelection, Originals};
+use super::{JobId, JobObserver, JobState, JobStatus, JobTask};
+use crate::{Control, ControlError, ControlShared, MessageFilter};
+
+/// Which messages to delete.
+#[derive(Debug, Clone)]
+pub struct Deletion {
+    /// The messages. With a route, a binding, a state or entries, it selects only stored messages, and the
+    /// archive loses only their originals.
+    pub filter: MessageFilter,
+    /// The selection in words.
+    pub about: String,
+    /// Whether the archive stays as it is.
+    pub keeps_archive: bool,
+    /// Whether the job only counts.
+    pub dry_run: bool,
+}
+
+/// What a job has deleted, or would delete. A message counts once for each binding that has it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct DeletedCounts {
+    /// Queued and deferred messages.
+    pub waiting: u64,
+    /// Dead letters.
+    pub dead_letters: u64,
+    /// Messages of the archive.
+    pub archived: u64,
+}
+
+struct DeleteWorker {
+    shared: Arc<ControlShared>,
+    runtime: Handle,
+    id: JobId,
+    cancelled: CancellationToken,
+    observer: Arc<dyn JobObserver>,
+    selection: DeleteSelection,
+    /// The originals of selected entries that the filter may not find in the archive.
+    originals: Originals,
+    /// The matches in the archive that lead to entries which this job cannot delete.
+    still_needed: BTreeSet<MessageId>,
+}
+
+// === impl DeletedCounts ===
+
+impl DeletedCounts {
+    const fn total(self) -> u64 {
+        self.waiting + self.dead_letters + self.archived
+    }
+}
+
+// === impl Control ===
+
+impl Control {
+    /// Starts a job that counts the selected messages, and then deletes them. Its notes name what
+    /// remains of them.
+    ///
+    /// # Errors
+    ///
+    /// - [`ControlError::Busy`] if no further job may run, and [`ControlError::DeleteConflict`].
+    /// - [`ControlError::Archive`] if the archive could not be opened.
+    /// - [`ControlError::Stopping`] if the bridge is stopping.
+    pub fn delete_messages(
+        &self,
+        deletion: Deletion,
+        observer: Arc<dyn JobObserver>,
+    ) -> Result<JobStatus, ControlError> {
+        let shared = self.running()?;
+        let archive = shared.runtime.trail.archive();
+        let skips_archive = deletion.keeps_archive || archive.is_off();
+        if let Some(problem) = archive.problem()
+            && archive.is_off()
+            && !deletion.keeps_archive
+        {
+            return Err(ControlError::Archive(problem));
+        }
+        let (about, dry_run) = (deletion.about, deletion.dry_run);
+        let job = JobStatus::new(shared.new_id(), JobTask::Delete { about, dry_run });
+        let worker = DeleteWorker {
+            cancelled: shared.add_job(&job)?,
+            shared: shared.clone(),
+            runtime: Handle::current(),
+            id: job.id,
+            observer: observer.clone(),
+            selection: DeleteSelection::new(deletion.filter, !skips_archive),
+            originals: Originals::default(),
+            still_needed: BTreeSet::new(),
+        };
+        shared.run_job(job.clone(), observer, async move {
+            match spawn_blocking(move || worker.run(dry_run)).await {
+                Ok(Ok(())) => JobState::Done,
+                Ok(Err(ControlError::Stopping | ControlError::Store(StoreError::Closed))) => {
+                    JobState::Cancelled
+                }
+                Ok(Err(failure)) => JobState::Failed(failure),
+                Err(panic) => JobState::Failed(ControlError::Failed(panic.to_string())),
+            }
+        });
+        Ok(job)
+    }
+
+    /// Removes deleted dead letters from the files or tables of the store.
+    ///
+    /// # Errors
+    ///
+    /// [`ControlError::NotScrubbed`], or [`ControlError::Stopping`] if the bridge is stopping.
+    pub async fn scrub(&self) -> Result<(), ControlError> {
+        let shared = self.running()?;
+        let scrubbed = shared.runtime.stopping.run_until_cancelled(shared.scrub());
+        scrubbed.await.ok_or(ControlError::Stopping)?.map(drop)
+    }
+}
+
+impl ControlShared {
+    /// Scrubs the store, and returns a note for each place that may still have copies.
+    pub(super) async fn scrub(&self) -> Result<Vec<String>, ControlError> {
+        let store = &self.runtime.store;
+        store.flush().await.map_err(ControlError::NotScrubbed)?;
+        let places = store.scrub().await.map_err(ControlError::NotScrubbed)?;
+        Ok(places.iter().map(|place| remains(place)).collect())
+    }
+}
+
+// === impl DeleteWorker ===
+
+impl DeleteWorker {
+    fn run(mut self, dry_run: bool) -> Result<(), ControlError> {
+        let counts = self.count()?;
+        self.change(|job| job.matched = counts.total());
+        if dry_run {
+            self.change(|job| (job.deleted, job.done) = (counts, counts.total()));
+            self.count_at_peers()?;
+            self.name_remains();
+            return Ok(());
+        }
+        self.erase_originals(false)?;
+        // The entries that come from now on may have further originals.
+        let erased = std::mem::take(&mut self.originals);
+        // Messages move from other replicas to this one, never back.
+        self.count_at_peers()?;
+        self.delete_entries(&erased)?;
+        // The store is scrubbed also if the archive fails.
+        let archive = self.erase_archive();
+        let places = self.wait(self.shared.scrub())?;
+        self.change(|job| {
+            let handled = job.done + job.failed.values().sum::<u64>();
+            if let Some(left @ 1..) = job.matched.checked_sub(handled) {
+                let note =
+                    "of the counted messages were sent or removed before the job reached them";
+                job.notes.push(format!("{left} {note}"));
+            }
+            job.matched = job.matched.max(handled);
+        });
+        self.name_remains();
+        self.change(|job| job.notes.extend(places.iter().flatten().cloned()));
+        archive.and(places.map(drop))
+    }
+
+    /// Finds the selected messages, and changes nothing.
+    fn count(&mut self) -> Result<DeletedCounts, ControlError> {
+        self.wait(self.shared.runtime.refresh_names())??;
+        self.follow_redrives()?;
+        let mut archived = 0;
+        if self.selection.uses_archive {
+            // A late archive is reported at the end.
+            self.wait(self.shared.flush_archive())?;
+        }
+        if self.selection.searches_archive() {
+            let topology = self.shared.runtime.topology.current();
+            let (mut found, selection) = (BTreeSet::new(), &self.selection);
+            let counted = self.pass(&selection.filter.archive_query(), true, &mut |original| {
+                let is_selected = selection.selects_archived(&topology.routes, original);
+                if is_selected && selection.follows_matches() && found.len() <= selection::MAX_IDS {
+                    found.insert(original.id);
+                }
+                is_selected
+            })?;
+            self.change(|job| {
+                job.among += counted.looked_at;
+                job.looked_at += counted.looked_at;
+            });
+            selection::check_size(found.len())?;
+            (archived, self.selection.matches) = (counted.erased, found);
+        }
+        let counts = self.count_entries()?;
+        if let Some((count, _)) = self.selection.filter.content.take_failures() {
+            // The error may quote a payload, and viewers read the notes.
+            self.note(format!(
+                "the expression has failed on {count} messages, which are not selected; `find` with \
+                 the same selection says why"
+            ));
+        }
+        archived += self.erase_originals(true)?;
+        Ok(DeletedCounts { archived, ..counts })
+    }
+
+    /// A redriven message knows only its previous id. A search knows all.
+    fn follow_redrives(&mut self) -> Result<(), ControlError> {
+        if !self.selection.filter.which.ids.is_empty() {
+            let (control, mut by_id) = (Control::of(&self.shared), MessageFilter::default());
+            by_id.which.ids.clone_from(&self.selection.filter.which.ids);
+            let mut cursor = None;
+            loop {
+                let page = self.wait(control.locate(&by_id, 1_000, cursor.as_ref()))??;
+                let ids = &mut self.selection.filter.which.ids;
+                ids.extend(
+                    page.messages
+                        .iter()
+                        .filter_map(|found| found.cause.map(|_| found.id)),
+                );
+                cursor = page.next;
+                if cursor.is_none() {
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Erases or counts the originals that only their entries lead to.
+    fn erase_originals(&self, dry_run: bool) -> Result<u64, ControlError> {
+        let Some(period) = self.originals.period() else {
+            return Ok(0);
+        };
+        let topology = self.shared.runtime.topology.current();
+        let part = self.pass(&period, dry_run, &mut |it| {
+            self.originals.contains(it) && !self.selection.selects_archived(&topology.routes, it)
+        })?;
+        Ok(part.erased)
+    }
+
+    fn erase_archive(&self) -> Result<(), ControlError> {
+        if !self.selection.uses_archive {
+            return Ok(());
+        }
+        let is_written = self.wait(self.shared.flush_archive())?;
+        self.erase_originals(false)?;
+        if self.selection.searches_archive() {
+            let (topology, mut kept) = (self.shared.runtime.topology.current(), 0);
+            self.pass(&self.selection.filter.archive_query(), false, &mut |it| {
+                let is_selected = self.selection.selects_archived(&topology.routes, it);
+                let is_needed = is_selected && self.still_needed.contains(&it.id);
+                kept += u64::from(is_needed);
+                is_selected && !is_needed
+            })?;
+            let why = "originals stay, so that the next delete finds the messages made from them";
+            self.fail("original_needed", kept, why);
+        }
+        let late = "its latest messages are not written yet; run the same delete again";
+        is_written
+            .then_some(())
+            .ok_or(ControlError::Archive(late.to_owned()))
+    }
+
+    /// Goes through the archive once.
+    fn pass(
+        &self,
+        query: &ArchiveQuery,
+        dry_run: bool,
+        selects: &mut dyn FnMut(&ArchivedMessage) -> bool,
+    ) -> Result<ErasedPart, ControlError> {
+        let mut sum = ErasedPart::default();
+        let mut report = |part: ErasedPart| {
+            sum.looked_at += part.looked_at;
+            sum.erased += part.erased;
+            sum.not_erased += part.not_erased;
+            sum.damaged += part.damaged;
+            if !dry_run {
+                self.change(|job| {
+                    job.deleted.archived += part.erased;
+                    job.done += part.erased;
+                });
+            }
+            if self.cancelled.is_cancelled() {
+                return ControlFlow::Break(());
+            }
+            ControlFlow::Continue(())
+        };
+        let archive = self.shared.runtime.trail.archive();
+        let ended = archive.erase(query, dry_run, selects, &mut report);
+        ended.map_err(|error| ControlError::Archive(error.to_string()))?;
+        self.wait(std::future::ready(()))?;
+        let why = "archived messages stay, because their block would grow without them; delete all \
+                   messages of their second, or wait for the retention";
+        self.fail("block_would_grow", sum.not_erased, why);
+        if sum.damaged > 0 {
+            self.note(remains(
+                "damaged blocks of the archive, until the retention deletes them",
+            ));
+        }
+        Ok(sum)
+    }
+
+    fn name_remains(&self) {
+        let trail = &self.shared.runtime.trail;
+        if !trail.archive().is_off() && !self.selection.searches_archive() {
+            self.note(remains(if self.selection.uses_archive {
+                "other messages of the archive; with a route, a binding, a state or an entry, a delete \
+                 takes only the originals of stored messages"
+            } else {
+                "the archive, as requested"
+            }));
+        }
+        if !trail.is_off() {
+            self.note(remains(
+                "the trail, which is never rewritten: topics, keys, digests, and this selection",
+            ));
+        }
+        self.note(remains(
+            "the state of steps, such as last values and open windows",
+        ));
+    }
+
+    /// Waits for `work`, unless the job is cancelled.
+    fn wait<T>(&self, work: impl Future<Output = T>) -> Result<T, ControlError> {
+        let work = self.cancelled.run_until_cancelled(work);
+        self.runtime.block_on(work).ok_or(ControlError::Stopping)
+    }
+
+    fn change(&self, change: impl FnOnce(&mut JobStatus)) {
+        self.shared.change_job(self.id, change);
+    }
+
+    fn note(&self, note: String) {
+        self.change(|job| {
+            if !job.notes.contains(&note) {
+                job.notes.push(note);
+            }
+        });
+    }
+
+    /// Reports selected messages that stay, if there are any.
+    fn fail(&self, outcome: &'static str, count: u64, why: &str) {
+        if count > 0 {
+            self.change(|job| *job.failed.entry(outcome).or_default() += count);
+            self.note(format!("{outcome}: {why}"));
+        }
+    }
+}
+
+fn remains(place: &str) -> String {
+    format!("remains: {place}")
+}

@@ -1,0 +1,208 @@
+//! Decides which entries and which archived messages a delete takes. It does no I/O.
+
+use std::collections::BTreeSet;
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::time::Duration;
+
+use bridge_core::{
+    BindingKey, DeadLetterSelector, Message, MessageId, StoredMessage, Timestamp, View,
+};
+use bridge_runtime::RouteSpec;
+use bridge_trail::{ArchiveQuery, ArchivedMessage};
+
+use crate::find::{EntryFacts, selects_original};
+use crate::{ControlError, ControlShared, MessageFilter, MessageState};
+
+/// The most ids that a job keeps in each of its sets, at about 30 bytes each.
+pub(super) const MAX_IDS: usize = 500_000;
+
+#[derive(Debug)]
+pub(super) struct DeleteSelection {
+    pub(super) filter: MessageFilter,
+    /// The part of the selection that the store checks for dead letters.
+    pub(super) given_up: DeadLetterSelector,
+    /// Whether the job changes the archive at all.
+    pub(super) uses_archive: bool,
+    /// The archived messages that the filter selects, if [`Self::follows_matches`].
+    pub(super) matches: BTreeSet<MessageId>,
+}
+
+/// Names the archived message behind a stored one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Original {
+    Id(MessageId),
+    /// A message that was redriven twice has lost its first id, but is still as it came: its time of
+    /// receipt, and a hash of its topic and payload.
+    Unchanged(Timestamp, u64),
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Originals(BTreeSet<Original>);
+
+// === impl DeleteSelection ===
+
+impl DeleteSelection {
+    pub(super) fn new(mut filter: MessageFilter, uses_archive: bool) -> Self {
+        let mut given_up = DeadLetterSelector::ALL;
+        // As in an export. With the time of arrival, this could take a dead letter that an export with
+        // the same time has not seen.
+        if filter.state == Some(MessageState::DeadLetter) {
+            given_up = DeadLetterSelector {
+                reason: filter.reason,
+                since: filter.which.since.take(),
+                until: filter.which.until.take(),
+            };
+        }
+        Self {
+            filter,
+            given_up,
+            uses_archive,
+            matches: BTreeSet::new(),
+        }
+    }
+
+    /// Whether the filter itself selects archived messages. The archive knows no bindings and no
+    /// states, so a filter with these would select too much there.
+    pub(super) const fn searches_archive(&self) -> bool {
+        // Each further field of the filter needs a decision here, and in `needs_no_message`.
+        let MessageFilter {
+            which,
+            state,
+            reason,
+            entries,
+            content: _,
+        } = &self.filter;
+        self.uses_archive
+            && which.route.is_none()
+            && which.binding.is_none()
+            && state.is_none()
+            && reason.is_none()
+            && entries.is_empty()
+    }
+
+    /// Whether the filter looks at something that steps can change. Then an entry is also selected if
+    /// its original is.
+    pub(super) fn follows_matches(&self) -> bool {
+        let which = &self.filter.which;
+        !(self.filter.content.is_empty()
+            && which.topics.is_empty()
+            && which.key.is_none()
+            && which.digest.is_none())
+    }
+
+    /// Whether the filter selects an entry without reading its message.
+    pub(super) fn needs_no_message(&self) -> bool {
+        let which = &self.filter.which;
+        !self.follows_matches()
+            && which.ids.is_empty()
+            && which.since.is_none()
+            && which.until.is_none()
+    }
+
+    pub(super) fn includes(&self, view: View) -> bool {
+        let state = match view {
+            View::Queue => MessageState::Queued,
+            View::Deferred => MessageState::Deferred,
+            View::DeadLetters => MessageState::DeadLetter,
+        };
+        self.filter.state.is_none_or(|wanted| wanted == state)
+    }
+
+    pub(super) fn selects_archived(&self, routes: &[RouteSpec], it: &ArchivedMessage) -> bool {
+        self.searches_archive()
+            && self.filter.content.has_text(&it.message)
+            && selects_original(&self.filter, routes, it)
+    }
+
+    pub(super) fn selects(
+        &self,
+        shared: &ControlShared,
+        binding: &BindingKey,
+        (stored, entry): (&StoredMessage, Option<EntryFacts>),
+    ) -> bool {
+        self.match_behind(stored).is_some() || {
+            let has_topics = !self.filter.which.topics.is_empty();
+            let sent_to = has_topics
+                .then(|| shared.sent_to(binding, stored))
+                .flatten();
+            shared.matches(&self.filter, binding, (stored, entry), sent_to.as_ref())
+        }
+    }
+
+    /// The match in the archive that `stored` was made from.
+    pub(super) fn match_behind(&self, stored: &StoredMessage) -> Option<MessageId> {
+        let id = stored.original_id()?;
+        self.matches.contains(&id).then_some(id)
+    }
+
+    /// The original of a selected entry, unless the filter is known to select it too.
+    pub(super) fn further_original(&self, stored: &StoredMessage) -> Option<Original> {
+        let original = self.uses_archive.then(|| Original::of(stored))?;
+        let is_selected = match original {
+            Original::Id(id) if self.follows_matches() => self.matches.contains(&id),
+            Original::Id(id) => {
+                self.searches_archive()
+                    && (self.filter.which).matches_message(id, id.created_at(), [None; 2])
+            }
+            Original::Unchanged(..) => false,
+        };
+        (!is_selected).then_some(original)
+    }
+}
+
+// === impl Original ===
+
+impl Original {
+    fn of(stored: &StoredMessage) -> Self {
+        match (stored.original_id(), stored.cause) {
+            (Some(id), _) => Self::Id(id),
+            (None, None) => Self::Id(stored.id),
+            (None, Some(cause)) if cause.redrives <= 1 => Self::Id(cause.id),
+            (None, Some(_)) => Self::unchanged(stored.received, &stored.message),
+        }
+    }
+
+    fn unchanged(received: Timestamp, message: &Message) -> Self {
+        let mut hasher = DefaultHasher::new();
+        (message.topic.as_str(), &*message.payload).hash(&mut hasher);
+        Self::Unchanged(received, hasher.finish())
+    }
+}
+
+// === impl Originals ===
+
+impl Originals {
+    pub(super) fn add(&mut self, original: Original) -> Result<(), ControlError> {
+        self.0.insert(original);
+        check_size(self.0.len())
+    }
+
+    pub(super) fn has(&self, original: Original) -> bool {
+        self.0.contains(&original)
+    }
+
+    pub(super) fn contains(&self, it: &ArchivedMessage) -> bool {
+        self.has(Original::Id(it.id))
+            || matches!(self.0.last(), Some(Original::Unchanged(..)))
+                && self.has(Original::unchanged(it.received, &it.message))
+    }
+
+    /// The part of the archive that has them; `None` if there are none.
+    pub(super) fn period(&self) -> Option<ArchiveQuery> {
+        Some(match (self.0.first()?, self.0.last()?) {
+            (Original::Id(first), Original::Id(last)) => ArchiveQuery {
+                since: Some(first.created_at()),
+                until: Some(last.created_at().after(Duration::from_millis(1))),
+                ..ArchiveQuery::default()
+            },
+            _ => ArchiveQuery::default(),
+        })
+    }
+}
+
+pub(super) const fn check_size(ids: usize) -> Result<(), ControlError> {
+    if ids > MAX_IDS {
+        return Err(ControlError::TooManyToDelete(MAX_IDS));
+    }
+    Ok(())
+}
