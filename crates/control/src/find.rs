@@ -27,8 +27,7 @@ pub use self::cursor::{FindCursor, InvalidCursor};
 use self::cursor::{LateRecords, SearchProgress, StorePosition, WaitingPosition};
 pub use self::location::{MessageLocation, MessageState, UnknownState};
 use self::trail::TrailState;
-use crate::list::MAX_TOPIC_BYTES;
-use crate::{Control, ControlError, ControlShared, EntryId};
+use crate::{Control, ControlError, ControlShared, EntryId, MAX_TOPIC_BYTES};
 
 /// How long one page may read waiting messages, and how long it may look for more messages that
 /// have left.

@@ -60,6 +60,8 @@ pub use self::outcome::{EntryOutcome, EntryResult, RedriveVerdict};
 
 /// How many entries all running calls together may have selected.
 const MAX_SELECTED: usize = 1_000_000;
+/// A page ends early when its topics have this many bytes (I34).
+const MAX_TOPIC_BYTES: usize = 1 << 20;
 /// How many test messages may be unsettled.
 const MAX_INJECTED: usize = 64;
 

@@ -9,15 +9,16 @@ use tokio::time::{Instant, timeout};
 
 use crate::dead_letter::number_of;
 use crate::scan::{DeadLetterScan, ReadOrder};
-use crate::{Control, ControlError, DeadLetterFilter, DeadLetterSummary, EntryId, InvalidEntryId};
+use crate::{
+    Control, ControlError, DeadLetterFilter, DeadLetterSummary, EntryId, InvalidEntryId,
+    MAX_TOPIC_BYTES,
+};
 
 /// How long a page may take to look at entries that the filter may not match.
 const TIME_BUDGET: Duration = Duration::from_millis(25);
 /// A page always looks at this many entries, however long that takes. So the total of a few entries
 /// is exact on a slow machine too.
 const MIN_SCANNED: usize = 256;
-/// A page ends early when its topics have this many bytes (I34).
-pub(crate) const MAX_TOPIC_BYTES: usize = 1 << 20;
 
 /// The position at which a list continues: after the last entry that was looked at. It stays valid
 /// while entries are added and removed. No entry is listed twice, and no entry that stays is

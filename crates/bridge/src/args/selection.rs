@@ -67,21 +67,15 @@ pub(crate) struct SelectionArgs {
     /// Only dead letters with this reason, such as `not_authorized`
     #[arg(long, value_name = "REASON", help_heading = HEADING)]
     reason: Option<Reason>,
-    #[command(flatten)]
-    _removed: RemovedArgs,
-}
-
-/// The options of 0.1.0 that others have replaced. Each one is refused with its successor.
-#[derive(Debug, Args)]
-struct RemovedArgs {
-    #[arg(long, hide = true, value_parser = removed("use --text, which also searches topics"))]
-    contains: Option<String>,
-    #[arg(long, hide = true, value_parser = removed("write the topic without --topic"))]
-    topic: Option<String>,
-    #[arg(long, hide = true, value_parser = removed("use --id"))]
-    message_id: Option<String>,
-    #[arg(long, hide = true, value_parser = removed("write the id without --dead-letter"))]
-    dead_letter: Option<String>,
+    // The options of 0.1.0 that others have replaced. Each one is refused with its successor.
+    #[arg(long = "contains", value_name = "VALUE", hide = true, value_parser = removed("use --text, which also searches topics"))]
+    _contains: Option<String>,
+    #[arg(long = "topic", value_name = "VALUE", hide = true, value_parser = removed("write the topic without --topic"))]
+    _topic: Option<String>,
+    #[arg(long = "message-id", value_name = "VALUE", hide = true, value_parser = removed("use --id"))]
+    _message_id: Option<String>,
+    #[arg(long = "dead-letter", value_name = "VALUE", hide = true, value_parser = removed("write the id without --dead-letter"))]
+    _dead_letter: Option<String>,
 }
 
 /// An argument without an option.
