@@ -4,7 +4,8 @@
 //! the segment that still grows. A file that it does not list belongs to the trail nevertheless, so
 //! a folder without a catalog can be read. An empty file `NUMBER.off` says that the bridge ran
 //! without a trail after this segment. The file `reserve` only holds space. The file `replacement`
-//! has new blocks of the archive while they are written over the old ones.
+//! has new blocks of the archive while they are written over the old ones. The folder `NUMBER.overflow`
+//! has a file for each block of this segment that has an overflow.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};
@@ -49,6 +50,34 @@ impl TrailFolder {
     /// The path of a file. Names sort by number.
     pub(crate) fn path(&self, number: u64) -> PathBuf {
         self.0.join(format!("{number:015}.trail"))
+    }
+
+    fn overflows(&self, number: u64) -> PathBuf {
+        self.path(number).with_extension("overflow")
+    }
+
+    /// Writes the overflows before the blocks that refer to them. A kill may leave one that no block
+    /// refers to, so the next replacement of that block removes it.
+    fn write_overflows(&self, number: u64, blocks: &[BlockReplacement]) -> io::Result<()> {
+        let folder = self.overflows(number);
+        for block in blocks {
+            let path = folder.join(block.at.to_string());
+            if block.overflow.is_empty() {
+                for left in [path.with_extension("new"), path] {
+                    if existing(fs::remove_file(left))?.is_some() {
+                        File::open(&folder)?.sync_all()?;
+                    }
+                }
+            } else {
+                bridge_files::create_folder(&folder)?;
+                bridge_files::replace(&path, &block.overflow)?;
+            }
+        }
+        // The retention may have deleted the segment meanwhile.
+        if !self.path(number).try_exists()? {
+            existing(fs::remove_dir_all(folder))?;
+        }
+        Ok(())
     }
 
     fn off_marker(&self, number: u64) -> PathBuf {
@@ -240,7 +269,10 @@ impl TrailStorage for TrailFolder {
             })
         };
         let unlisted = unlist();
+        // Before the segment, so that a kill leaves none, and after it, because a replacement may run.
+        existing(fs::remove_dir_all(self.overflows(number)))?;
         existing(fs::remove_file(self.path(number)))?;
+        existing(fs::remove_dir_all(self.overflows(number)))?;
         existing(fs::remove_file(self.off_marker(number)))?;
         // On a full disk, there is room for the catalog only now.
         unlisted.or_else(|_| unlist())
@@ -248,8 +280,14 @@ impl TrailStorage for TrailFolder {
 
     fn replace(&self, number: u64, blocks: &[BlockReplacement]) -> io::Result<()> {
         // Only the process that has locked the data folder gets here, so no block has changed.
+        self.write_overflows(number, blocks)?;
         self.prepare(number, blocks)?;
         self.recover()
+    }
+
+    fn overflow(&self, number: u64, at: u64) -> io::Result<Vec<u8>> {
+        let path = self.overflows(number).join(at.to_string());
+        existing(fs::read(path)).map(Option::unwrap_or_default)
     }
 
     fn recover(&self) -> io::Result<()> {

@@ -17,6 +17,7 @@ use std::io;
 use bridge_core::Timestamp;
 use bridge_core::codec::{ByteReader, DecodeError};
 
+use crate::block::messages::MessageBlock;
 use crate::block::{SIGNED, TrailBlock};
 use crate::chain::ChainHash;
 use crate::gap::{GapCause, TrailGap};
@@ -215,6 +216,14 @@ impl<'a> BlockReader<'a> {
         })
     }
 
+    /// The overflow of `block`, which [`BlockReader::next`] has just found; empty if it has none.
+    pub(crate) fn overflow(&self, block: &MessageBlock<'_>) -> io::Result<Vec<u8>> {
+        if !block.has_overflow {
+            return Ok(Vec::new());
+        }
+        (self.storage).overflow(self.number, self.body.0 - BLOCK_PREFIX as u64)
+    }
+
     /// The body of the block that [`BlockReader::next`] has just found.
     pub(crate) fn body(&self) -> &[u8] {
         self.in_window(self.body)
@@ -225,7 +234,7 @@ impl<'a> BlockReader<'a> {
     pub(crate) fn replacement(
         &self,
         chain: ChainHash,
-        body: &[u8],
+        (body, overflow): (Vec<u8>, Vec<u8>),
     ) -> io::Result<BlockReplacement> {
         let mut old_prefix = frame_with(chain, self.body())?;
         old_prefix.truncate(BLOCK_PREFIX);
@@ -233,7 +242,8 @@ impl<'a> BlockReader<'a> {
         Ok(BlockReplacement {
             at: self.body.0 - BLOCK_PREFIX as u64,
             old_prefix,
-            bytes: frame_with(chain, body)?,
+            bytes: frame_with(chain, &body)?,
+            overflow,
         })
     }
 

@@ -64,6 +64,12 @@ pub trait TrailStorage: Send + Sync + fmt::Debug + fmt::Display {
     /// The storage cannot be written, or somebody else has replaced one of the blocks.
     fn replace(&self, number: u64, blocks: &[BlockReplacement]) -> io::Result<()>;
 
+    /// The [overflow](BlockReplacement::overflow) of the block at the position `at`; empty if there is none.
+    ///
+    /// # Errors
+    /// The storage cannot be read.
+    fn overflow(&self, number: u64, at: u64) -> io::Result<Vec<u8>>;
+
     /// Completes a [`TrailStorage::replace`] that was interrupted. Nobody else may call either now.
     ///
     /// # Errors
@@ -112,6 +118,9 @@ pub struct BlockReplacement {
     pub old_prefix: Vec<u8>,
     /// The new block.
     pub bytes: Vec<u8>,
+    /// What does not fit into the block; mostly empty. The storage keeps it until the segment is
+    /// deleted. A block that has had an overflow always gets a new one.
+    pub overflow: Vec<u8>,
 }
 
 /// The segments that a trail should have. The catalog lets a search skip segments and name missing

@@ -3,6 +3,7 @@
 
 use std::fs;
 use std::ops::Range;
+use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use bridge_core::{Clock as _, SystemClock};
@@ -82,6 +83,14 @@ async fn publish_orders(line: &Line, orders: Range<u64>) {
     }
 }
 
+fn files_below(path: &Path) -> Vec<PathBuf> {
+    let Ok(entries) = fs::read_dir(path) else {
+        return vec![path.to_owned()];
+    };
+    let paths = entries.map(|entry| entry.unwrap().path());
+    paths.flat_map(|path| files_below(&path)).collect()
+}
+
 /// Whether a file in a part of the data folder has `text`, as it is or in a frame of Zstandard.
 fn has(line: &Line, part: &str, text: &str) -> bool {
     let is_in = |bytes: &[u8]| String::from_utf8_lossy(bytes).contains(text);
@@ -90,8 +99,8 @@ fn has(line: &Line, part: &str, text: &str) -> bool {
         let frame = &rest[..zstd_safe::find_frame_compressed_size(rest).unwrap_or(0)];
         zstd_safe::decompress(&mut bytes, frame).is_ok() && is_in(&bytes)
     };
-    let files = fs::read_dir(line.installation.data_dir().join(part)).unwrap();
-    files.map(|file| file.unwrap().path()).any(|path| {
+    let mut files = files_below(&line.installation.data_dir().join(part)).into_iter();
+    files.any(|path| {
         // The bridge may have deleted the file since it was listed.
         let bytes = fs::read(path).unwrap_or_default();
         let rests = (0..bytes.len()).map(|at| &bytes[at..]);

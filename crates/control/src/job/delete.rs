@@ -287,7 +287,6 @@ impl DeleteWorker {
         let mut report = |part: ErasedPart| {
             sum.looked_at += part.looked_at;
             sum.erased += part.erased;
-            sum.not_erased += part.not_erased;
             sum.damaged += part.damaged;
             if !dry_run {
                 self.change(|job| {
@@ -304,9 +303,6 @@ impl DeleteWorker {
         let ended = archive.erase(query, dry_run, selects, &mut report);
         ended.map_err(|error| ControlError::Archive(error.to_string()))?;
         self.wait(std::future::ready(()))?;
-        let why = "archived messages stay, because their block would grow without them; delete all \
-                   messages of their second, or wait for the retention";
-        self.fail("block_would_grow", sum.not_erased, why);
         if sum.damaged > 0 {
             self.note(remains(
                 "damaged blocks of the archive, until the retention deletes them",

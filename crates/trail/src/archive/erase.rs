@@ -23,8 +23,6 @@ pub struct ErasedPart {
     pub looked_at: u64,
     /// How many of them are erased now, or would be in a dry run.
     pub erased: u64,
-    /// How many selected messages stay, because their block would grow without them.
-    pub not_erased: u64,
     /// How many blocks are damaged or incomplete, so that nobody knows their messages.
     pub damaged: u64,
 }
@@ -109,16 +107,23 @@ impl Eraser<'_> {
 
     fn erase_in_block(&mut self, reader: &BlockReader<'_>, chain: ChainHash) -> io::Result<()> {
         let query = self.query;
-        let read = reader.block().and_then(|block| match block.content {
-            BlockContent::Messages(it)
+        let block = match reader.block().map(|block| block.content) {
+            Ok(BlockContent::Messages(it))
                 if query.overlaps((it.summary.earliest, it.summary.latest)) =>
             {
-                Ok(Some((it, it.messages(query.text.as_ref())?)))
+                it
             }
-            _ => Ok(None),
-        });
-        self.part.damaged += u64::from(read.is_err());
-        let Ok(Some((block, messages))) = read else {
+            other => {
+                self.part.damaged += u64::from(other.is_err());
+                return Ok(());
+            }
+        };
+        let overflow = reader.overflow(&block)?;
+        let block = block.with_overflow(&overflow);
+        let Ok((block, messages)) =
+            block.and_then(|it| Ok((it, it.messages(query.text.as_ref())?)))
+        else {
+            self.part.damaged += 1;
             return Ok(());
         };
         self.part.looked_at += block.summary.records as u64;
@@ -127,12 +132,8 @@ impl Eraser<'_> {
         });
         let selected: Vec<_> = selected.map(|(at, _)| at).collect();
         if !self.dry_run && !selected.is_empty() {
-            let body = block.without(reader.body(), &selected);
-            let Some(body) = body.map_err(io::Error::other)? else {
-                self.part.not_erased += selected.len() as u64;
-                return Ok(());
-            };
-            self.blocks.push(reader.replacement(chain, &body)?);
+            let new = block.without(reader.body(), &selected);
+            (self.blocks).push(reader.replacement(chain, new.map_err(io::Error::other)?)?);
         }
         self.part.erased += selected.len() as u64;
         Ok(())

@@ -290,10 +290,13 @@ impl<'a> ArchiveScan<'a> {
             return Err(io::ErrorKind::NotFound.into());
         };
         let query = self.query;
-        let messages = match reader.block_at(first.block)?.map(|block| block.content) {
-            Some(BlockContent::Messages(block)) => {
+        let is_there = reader.block_at(first.block)?.is_some();
+        let messages = match reader.block().map(|block| block.content) {
+            Ok(BlockContent::Messages(block)) if is_there => {
                 found.count = block.summary.records as u64;
-                block.messages(query.text.as_ref()).ok()
+                let overflow = reader.overflow(&block)?;
+                let block = block.with_overflow(&overflow);
+                block.and_then(|it| it.messages(query.text.as_ref())).ok()
             }
             _ => None,
         };

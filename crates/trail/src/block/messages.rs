@@ -6,11 +6,14 @@
 //! | numbers | packed; for each message its arrival (after the previous one), its id, the time of receipt (after its arrival), its flags, and the length of its payload |
 //! | texts | packed; for each message its session (short), its topic (long), and its properties if it has any |
 //! | payloads | packed |
+//! | erased messages, if there are any | for each run of them its length, and the number of other messages before it (varints); then zeros |
 //!
 //! The columns are compressed with Zstandard.
 //!
-//! An erased message keeps its place among the numbers, with the QoS 3, and has neither texts nor a
-//! payload. Zeros behind the columns keep the length of the block. So all positions stay valid.
+//! An erased message keeps its numbers, and has neither texts nor a payload. The zeros keep the length
+//! of the block. So all positions stay valid. A block can compress worse without some of its messages.
+//! If its columns do not fit any more, they move to its *overflow*, which the storage keeps beside the
+//! segment and which ends with their CRC-32C. The block then has three empty columns and this checksum.
 
 use bridge_core::codec::{
     ByteReader, DecodeError, decode_properties, encode_properties, put_long, put_short, put_varint,
@@ -36,11 +39,9 @@ const PROPERTIES: u8 = 0b1_0000;
 const UNPACKED: u8 = 0b10_0000;
 const REDELIVERED: u8 = 0b100_0000;
 const UNMARKED: u8 = 0b1000_0000;
-/// All flags of an erased message.
-const ERASED: u8 = 0b11;
 
-/// A block can compress worse without some of its messages. Then slower levels make it fit.
-const ERASE_LEVELS: [i32; 4] = [ZSTD_LEVEL, 6, 13, 19];
+/// Slower levels are tried before the columns move to the overflow.
+const ERASE_LEVELS: [i32; 3] = [ZSTD_LEVEL, 6, 13];
 
 /// How a message came to the bridge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -88,11 +89,14 @@ pub(crate) struct MessageColumns {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct MessageBlock<'a> {
     pub(crate) summary: BlockSummary,
-    /// The length of the columns, with the zeros behind them.
+    /// The length of the columns, with all that follows them.
     room: usize,
+    /// Whether the columns are in the overflow.
+    pub(crate) has_overflow: bool,
     numbers: CompressedBytes<'a>,
     texts: CompressedBytes<'a>,
     payloads: CompressedBytes<'a>,
+    erased: &'a [u8],
 }
 
 // === impl MessageColumns ===
@@ -159,14 +163,35 @@ impl MessageColumns {
 impl<'a> MessageBlock<'a> {
     pub(super) fn read(mut reader: ByteReader<'a>) -> Result<Self, DecodeError> {
         let summary = BlockSummary::read(&mut reader)?;
-        let columns = reader.rest();
+        Self::with_columns(summary, reader.rest())
+    }
+
+    /// The whole block. `overflow` is its overflow, if it has one.
+    pub(crate) fn with_overflow(self, overflow: &'a [u8]) -> Result<Self, DecodeError> {
+        if !self.has_overflow {
+            return Ok(self);
+        }
+        let (columns, _) = (overflow.split_last_chunk())
+            .filter(|(columns, sum)| crc32c::crc32c(columns).to_le_bytes() == **sum)
+            .ok_or(DecodeError("the overflow of a block is damaged"))?;
+        Ok(Self {
+            room: self.room,
+            has_overflow: true,
+            ..Self::with_columns(self.summary, columns)?
+        })
+    }
+
+    fn with_columns(summary: BlockSummary, columns: &'a [u8]) -> Result<Self, DecodeError> {
         let mut reader = ByteReader::new(columns);
         Ok(Self {
             summary,
             room: columns.len(),
+            // Each message has numbers, so their length is 0 only then.
+            has_overflow: summary.records > 0 && columns.first() == Some(&0),
             numbers: CompressedBytes::read(&mut reader)?,
             texts: CompressedBytes::read(&mut reader)?,
             payloads: CompressedBytes::read(&mut reader)?,
+            erased: reader.rest(),
         })
     }
 
@@ -185,12 +210,12 @@ impl<'a> MessageBlock<'a> {
         let [mut numbers, mut texts, mut payloads] =
             [&numbers, &texts, &payloads].map(|column| ByteReader::new(column));
         let (mut found, mut ids, mut arrived) = (Vec::new(), IdCompressor::default(), 0);
-        for at in 0..self.summary.records {
+        for (at, is_erased) in self.erased()?.into_iter().enumerate() {
             arrived = read_difference(&mut numbers, arrived)?;
             let id = ids.read(&mut numbers, arrived)?;
             let received = Timestamp::from_millis(read_difference(&mut numbers, arrived)?);
             let (flags, length) = (numbers.u8()?, numbers.varint()?);
-            if flags == ERASED {
+            if is_erased {
                 continue;
             }
             let payload = payloads.bytes(usize::try_from(length).unwrap_or(usize::MAX))?;
@@ -228,83 +253,108 @@ impl<'a> MessageBlock<'a> {
         Ok(found)
     }
 
+    /// For each message, whether it is erased.
+    fn erased(&self) -> Result<Vec<bool>, DecodeError> {
+        let (mut erased, mut end) = (vec![false; self.summary.records], 0_usize);
+        let mut reader = ByteReader::new(self.erased);
+        while reader.rest().first().is_some_and(|length| *length > 0) {
+            let mut next = || Ok(usize::try_from(reader.varint()?).unwrap_or(usize::MAX));
+            let (length, start) = (next()?, end.saturating_add(next()?));
+            end = start.saturating_add(length);
+            let run = erased.get_mut(start..end);
+            run.ok_or(DecodeError("an erased message is not in its block"))?
+                .fill(true);
+        }
+        Ok(erased)
+    }
+
     /// `body`, which is the body of this block, without the messages at the sorted positions
-    /// `erased`. It has the same length. `None` if the other messages do not fit into that.
+    /// `selected`. It has the same length. The second result is its overflow, or empty.
     pub(crate) fn without(
         &self,
         body: &[u8],
-        erased: &[usize],
-    ) -> Result<Option<Vec<u8>>, DecodeError> {
-        let columns = self.columns_without(erased)?;
-        let mut packed = columns.each_ref().map(|_| None::<Vec<u8>>);
+        selected: &[usize],
+    ) -> Result<(Vec<u8>, Vec<u8>), DecodeError> {
+        let (columns, erased) = self.columns_without(selected)?;
+        let runs = encode_runs(&erased);
+        let (mut packed, mut all) = (columns.each_ref().map(|_| None::<Vec<u8>>), Vec::new());
         for level in ERASE_LEVELS {
             for (column, shortest) in columns.iter().zip(&mut packed) {
                 let candidates = shortest.take().into_iter();
                 let candidates = candidates.chain([pack_tightly(column, level)]);
                 *shortest = candidates.min_by_key(Vec::len);
             }
-            if packed.iter().flatten().map(Vec::len).sum::<usize>() <= self.room {
-                let mut new = body.to_vec();
-                new.truncate(body.len().saturating_sub(self.room));
-                new.extend(packed.into_iter().flatten().flatten());
-                new.resize(body.len(), 0);
-                return Ok(Some(new));
+            all.clear();
+            for part in packed.iter().flatten().chain([&runs]) {
+                all.extend_from_slice(part);
+            }
+            if all.len() <= self.room || self.has_overflow {
+                break;
             }
         }
-        Ok(None)
+        let mut overflow = Vec::new();
+        // An overflow stays, because a reader may have seen the block that refers to it.
+        if all.len() > self.room || self.has_overflow {
+            let sum = crc32c::crc32c(&all).to_le_bytes();
+            overflow = std::mem::replace(&mut all, [&[0; 6][..], &sum].concat());
+            overflow.extend(sum);
+        }
+        let mut new = body.to_vec();
+        new.truncate(body.len().saturating_sub(self.room));
+        new.extend(all);
+        new.resize(body.len(), 0);
+        Ok((new, overflow))
     }
 
-    /// Copies the bytes of the other messages as they are.
-    fn columns_without(&self, erased: &[usize]) -> Result<[Vec<u8>; 3], DecodeError> {
+    /// Copies the bytes of the other messages as they are. Also returns which messages are erased then.
+    fn columns_without(
+        &self,
+        selected: &[usize],
+    ) -> Result<([Vec<u8>; 3], Vec<bool>), DecodeError> {
         let unpack = |column: CompressedBytes<'a>| column.unpack(Codec::Zstd);
         let old = [
             unpack(self.numbers)?,
             unpack(self.texts)?,
             unpack(self.payloads)?,
         ];
-        let [mut numbers, mut texts, mut payloads] = old.each_ref().map(|it| &**it);
-        let [mut new_numbers, mut new_texts, mut new_payloads] = [const { Vec::new() }; 3];
-        let mut ids = IdCompressor::default();
-        for at in 0..self.summary.records {
-            let (times_and_id, _) = take(&mut numbers, |it| {
-                it.varint()?;
-                ids.read(it, 0)?;
-                it.varint()
-            })?;
-            new_numbers.extend_from_slice(times_and_id);
-            let (rest, (flags, length)) = take(&mut numbers, |it| Ok((it.u8()?, it.varint()?)))?;
-            let length = usize::try_from(length).unwrap_or(usize::MAX);
-            let (payload, _) = take(&mut payloads, |it| it.bytes(length))?;
-            let (text, ()) = take(&mut texts, |it| {
-                if flags != ERASED {
-                    it.short()?;
-                    it.long()?;
-                }
-                if flags & PROPERTIES != 0 {
-                    decode_properties(it)?;
-                }
-                Ok(())
-            })?;
-            if erased.binary_search(&at).is_ok() {
-                new_numbers.extend([ERASED, 0]);
-            } else {
-                new_numbers.extend_from_slice(rest);
-                new_texts.extend_from_slice(text);
+        let [mut numbers, mut texts, mut payloads] = old.each_ref().map(|it| ByteReader::new(it));
+        let mut new = [numbers.rest().to_vec(), Vec::new(), Vec::new()];
+        let [_, new_texts, new_payloads] = &mut new;
+        let (mut ids, mut erased) = (IdCompressor::default(), self.erased()?);
+        for (at, is_erased) in erased.iter_mut().enumerate() {
+            numbers.varint()?;
+            ids.read(&mut numbers, 0)?;
+            numbers.varint()?;
+            let (flags, length) = (numbers.u8()?, numbers.varint()?);
+            if *is_erased {
+                continue;
+            }
+            let payload = payloads.bytes(usize::try_from(length).unwrap_or(usize::MAX))?;
+            let before = texts.rest();
+            texts.short()?;
+            texts.long()?;
+            if flags & PROPERTIES != 0 {
+                decode_properties(&mut texts)?;
+            }
+            *is_erased = selected.binary_search(&at).is_ok();
+            if !*is_erased {
+                new_texts.extend_from_slice(before.split_at(before.len() - texts.rest().len()).0);
                 new_payloads.extend_from_slice(payload);
             }
         }
-        Ok([new_numbers, new_texts, new_payloads])
+        Ok((new, erased))
     }
 }
 
-/// Reads from the beginning of `column`, and moves it on. Returns the bytes that were read too.
-fn take<'a, T>(
-    column: &mut &'a [u8],
-    read: impl FnOnce(&mut ByteReader<'a>) -> Result<T, DecodeError>,
-) -> Result<(&'a [u8], T), DecodeError> {
-    let mut reader = ByteReader::new(column);
-    let value = read(&mut reader)?;
-    let (taken, rest) = column.split_at(column.len() - reader.rest().len());
-    *column = rest;
-    Ok((taken, value))
+fn encode_runs(erased: &[bool]) -> Vec<u8> {
+    let (mut out, mut others) = (Vec::new(), 0);
+    for run in erased.chunk_by(|one, next| one == next) {
+        if run.first() == Some(&true) {
+            put_varint(&mut out, run.len() as u64);
+            put_varint(&mut out, others);
+        } else {
+            others = run.len() as u64;
+        }
+    }
+    out
 }

@@ -460,6 +460,9 @@ impl TrailStorage for TwoChainStorage {
     fn replace(&self, _: u64, _: &[crate::BlockReplacement]) -> io::Result<()> {
         unreachable!("the trail is never rewritten")
     }
+    fn overflow(&self, _: u64, _: u64) -> io::Result<Vec<u8>> {
+        unreachable!("the trail is never rewritten")
+    }
     fn release_reserve(&self) -> bool {
         self.folder.release_reserve()
     }

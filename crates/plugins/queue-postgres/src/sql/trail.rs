@@ -25,7 +25,7 @@ const ARCHIVE_SUFFIX: &str = "/archive";
 const TIMEOUT: Duration = Duration::from_secs(4);
 /// A request gets one more second for each of this many bytes.
 const BYTES_PER_SECOND: usize = 100_000;
-/// How long deleting a segment may take.
+/// How long it may take to delete a segment, or to read an overflow, whose size is not known.
 const DELETE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Whether a replica of the bridge `$1` does not write its trail to the database.
@@ -300,15 +300,21 @@ impl TrailStorage for PostgresTrail {
         let positions: Vec<_> = blocks.iter().map(|block| signed(block.at)).collect();
         let old: Vec<_> = blocks.iter().map(|it| it.old_prefix.as_slice()).collect();
         let new: Vec<_> = blocks.iter().map(|block| block.bytes.as_slice()).collect();
+        let overflows: Vec<_> = blocks.iter().map(|it| it.overflow.as_slice()).collect();
         // Another replica may erase other messages of the same block, which must not come back.
         let rows = self.run(
-            time_for(new.iter().map(|bytes| bytes.len()).sum()),
+            time_for(new.iter().chain(&overflows).map(|bytes| bytes.len()).sum()),
             "WITH replaced AS ( \
                  UPDATE bridge_trail_block AS block SET bytes = new.bytes \
-                   FROM unnest($3, $4, $5) AS new (position, prefix, bytes) \
+                   FROM unnest($3, $4, $5, $6) AS new (position, prefix, bytes, overflow) \
                   WHERE bridge = $1 AND segment = $2 AND block.position = new.position \
                     AND octet_length(block.bytes) = octet_length(new.bytes) \
-                    AND substring(block.bytes FOR octet_length(prefix)) = prefix RETURNING true) \
+                    AND substring(block.bytes FOR octet_length(prefix)) = prefix \
+              RETURNING new.position, overflow), \
+             overflows AS ( \
+                 INSERT INTO bridge_trail_block \
+                 SELECT $1, $2, -replaced.position, overflow FROM replaced WHERE overflow <> '' \
+                     ON CONFLICT (bridge, segment, position) DO UPDATE SET bytes = excluded.bytes) \
              SELECT (SELECT count(*) FROM replaced) = cardinality($3) \
                FROM bridge_trail_segment WHERE bridge = $1 AND number = $2",
             &[
@@ -316,6 +322,7 @@ impl TrailStorage for PostgresTrail {
                 (&positions, Type::INT8_ARRAY),
                 (&old, Type::BYTEA_ARRAY),
                 (&new, Type::BYTEA_ARRAY),
+                (&overflows, Type::BYTEA_ARRAY),
             ],
         )?;
         match one(&rows, 0).map_err(|error| self.failure(&error))? {
@@ -326,6 +333,16 @@ impl TrailStorage for PostgresTrail {
             ))),
             None => Err(io::ErrorKind::NotFound.into()),
         }
+    }
+
+    fn overflow(&self, number: u64, at: u64) -> io::Result<Vec<u8>> {
+        let rows = self.run(
+            DELETE_TIMEOUT,
+            "SELECT bytes FROM bridge_trail_block WHERE bridge = $1 AND segment = $2 AND position = $3",
+            &[(&signed(number), Type::INT8), (&-signed(at), Type::INT8)],
+        )?;
+        let bytes = one(&rows, 0).map_err(|error| self.failure(&error))?;
+        Ok(bytes.unwrap_or_default())
     }
 
     fn describe(&self, number: u64) -> String {

@@ -24,6 +24,7 @@ CREATE TABLE bridge_trail_segment (
 ) WITH (fillfactor = 50);
 
 -- The header of a segment, and each of its blocks: the same bytes as in a file of the trail.
+-- The overflow of a block of the archive has the negative position of that block.
 CREATE TABLE bridge_trail_block (
     bridge   text   NOT NULL,
     segment  bigint NOT NULL,

@@ -30,10 +30,11 @@ fn replica(server: &Postgres, name: &str) -> (Archive, TrailThread) {
     Archive::open(storage, limits, MemoryBudget::default(), clock).unwrap()
 }
 
-/// Writes one block, which is too small to be compressed.
+/// Writes one block. A few messages are not compressed.
 fn write(archive: &Archive, payloads: &[&'static str]) {
+    let now = SystemClock::new().wall();
     for payload in payloads {
-        let (now, session) = (SystemClock::new().wall(), Name::parse("s").unwrap());
+        let session = Name::parse("s").unwrap();
         let message = Message::new(Topic::parse("t").unwrap(), *payload);
         let stored = StoredMessage::new(MessageId::new(now, [1; 10]), session, now, message);
         archive.keep(&stored, &stored.session, ReceiveKind::Published);
@@ -93,4 +94,27 @@ fn a_replica_erases_from_the_open_segments_of_all_and_brings_back_nothing_that_a
         ["0", "0"]
     );
     assert_eq!(payloads(&other), ["Niklaus Wirth", "Tony Hoare"]);
+
+    // These messages take no room, but the marks of erased ones do.
+    write(&other, &["again"; 1_000]);
+    let mut left = 1_000;
+    for _ in 0..2 {
+        let mut number = 0_u32;
+        let selects = |it: &[u8]| {
+            number += 1;
+            let is_selected = it == b"again" && number.is_multiple_of(3);
+            left -= usize::from(is_selected);
+            is_selected
+        };
+        erase(&one, selects).unwrap();
+        assert_eq!(payloads(&other).len(), left + 2);
+        let overflows = "SELECT count(*) FROM bridge_trail_block WHERE position < 0";
+        assert_eq!(runtime.block_on(server.sql(overflows)).trim(), "1");
+    }
+    erase(&one, |it| it == b"again").unwrap();
+    write(&other, &["Barbara Liskov"]);
+    assert_eq!(
+        (rows_with("again").as_str(), payloads(&one).len()),
+        ("0", 3)
+    );
 }

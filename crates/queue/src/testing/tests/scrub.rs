@@ -95,7 +95,7 @@ fn a_scrub_names_the_quarantine_if_it_has_a_file() {
     drop(journal);
     let (path, mut bytes) = segments(&disk).pop_first().unwrap();
     let at = bytes.windows(SECRET.len()).position(|part| part == SECRET);
-    bytes[at.unwrap() + SECRET.len()] ^= 1;
+    bytes[at.unwrap() - 1] ^= 1;
     disk.put(&path, bytes);
     let (journal, _) = open(&disk);
     let remains = block_on(journal.scrub()).unwrap();

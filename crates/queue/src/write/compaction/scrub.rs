@@ -121,9 +121,11 @@ impl JournalWriter {
             let why = "the log says why (journal_segment_not_removed); the next start deletes it";
             return Err(refusal("delete", &layout.segment(left), why));
         }
-        let quarantined = !list(&layout.quarantine())?.is_empty();
-        let remains = "the damaged parts of the journal in `quarantine` of the data folder; delete \
-                       these files by hand";
+        // On a full disk, damaged files are set aside within the folder of the journal.
+        let is_damaged = |name: &String| Path::new(name).extension() == Some("bad".as_ref());
+        let quarantined = files.iter().any(is_damaged) || !list(&layout.quarantine())?.is_empty();
+        let remains = "the damaged parts of the journal: the files `*.bad` in `quarantine` or \
+                       `journal` of the data folder; delete them by hand";
         Ok(quarantined
             .then(|| remains.to_owned())
             .into_iter()

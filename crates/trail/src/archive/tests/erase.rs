@@ -11,7 +11,6 @@ fn erase(archive: &Archive, mut selects: impl FnMut(&ArchivedMessage) -> bool) -
     let mut sum = ErasedPart::default();
     let mut add = |part: ErasedPart| {
         sum.erased += part.erased;
-        sum.not_erased += part.not_erased;
         sum.damaged += part.damaged;
         ControlFlow::Continue(())
     };
@@ -27,12 +26,22 @@ fn segments(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
         .collect()
 }
 
+/// The files of all overflows.
+fn overflows(folder: &Path) -> Vec<PathBuf> {
+    let paths = |folder| fs::read_dir(folder).unwrap().map(|it| it.unwrap().path());
+    let folders = paths(folder.to_owned()).filter(|path| path.is_dir());
+    folders.flat_map(paths).collect()
+}
+
 /// Whether the files have this text, as it is or in any frame of Zstandard.
 fn has_text(folder: &Path, text: &str) -> bool {
     let has = |bytes: &[u8]| memchr::memmem::find(bytes, text.as_bytes()).is_some();
-    segments(folder).values().any(|file| {
-        let mut frames = memchr::memmem::find_iter(file, &[0x28, 0xb5, 0x2f, 0xfd]);
-        has(file)
+    let overflows = overflows(folder)
+        .into_iter()
+        .map(|it| fs::read(it).unwrap());
+    segments(folder).into_values().chain(overflows).any(|file| {
+        let mut frames = memchr::memmem::find_iter(&file, &[0x28, 0xb5, 0x2f, 0xfd]);
+        has(&file)
             || frames.any(|at| {
                 let length = zstd_safe::find_frame_compressed_size(&file[at..]).unwrap();
                 let mut bytes = Vec::with_capacity(4 << 20);
@@ -92,7 +101,10 @@ fn an_erased_message_is_in_no_block_and_all_others_keep_their_positions() {
 fn a_scan_that_began_before_an_erasure_sees_no_damage() {
     let site = Site::new(DAY);
     for block in 0..60 {
-        site.block(block * 9..block * 9 + 9, Duration::from_secs(1));
+        for customer in 0..9 {
+            site.keep(order(customer, block));
+        }
+        site.block(0..0, Duration::from_secs(1));
     }
     for oldest_first in [true, false] {
         let query = ArchiveQuery {
@@ -104,9 +116,7 @@ fn a_scan_that_began_before_an_erasure_sees_no_damage() {
             for _ in 0..15 {
                 assert_eq!(scan.next_block().unwrap().unwrap().gap, None);
             }
-            let place = turn + 4 * u32::from(oldest_first);
-            let number = |it: &[u8]| str::from_utf8(it).unwrap().parse::<u32>().unwrap();
-            let erased = erase(&site.archive, |it| number(&it.message.payload) % 9 == place);
+            let erased = erase(&site.archive, is_of(turn + 4 * u32::from(oldest_first)));
             assert_eq!(erased.erased, 60);
         }
     }
@@ -124,6 +134,7 @@ fn a_kill_at_any_byte_of_an_erasure_leaves_the_old_block_or_the_new_one() {
     let block = BlockReplacement {
         at: start as u64,
         old_prefix: Vec::new(),
+        overflow: Vec::new(),
         bytes: new[start..].to_vec(),
     };
     let storage = TrailFolder::new(site.folder.path());
@@ -162,21 +173,56 @@ fn a_damaged_block_is_counted_and_stays_as_it_is() {
 }
 
 #[test]
-fn a_block_that_would_grow_stays_as_it_is_and_its_messages_are_counted() {
+fn a_short_reading_is_erased_from_a_burst_of_any_size_on_one_topic() {
+    let site = Site::new(DAY);
+    for size in (1..40).chain([100, 1_000, 8_000]) {
+        for number in 0..size {
+            let reading = format!("{}.{}", 10 + number * 7 % 19, number * 3 % 10);
+            site.keep(Message::new(Topic::parse("t").unwrap(), reading));
+        }
+        site.block(0..0, Duration::from_secs(1));
+    }
+    let mut expected = all(&site);
+    for reading in ["17.3", "24.6"] {
+        assert!(has_text(site.folder.path(), reading));
+        erase(&site.archive, |it| it.message.payload == reading);
+        expected.retain(|(_, it)| it.message.payload != reading);
+        assert_eq!(all(&site), expected);
+        assert!(!has_text(site.folder.path(), reading));
+    }
+}
+
+#[test]
+fn a_block_that_grows_has_an_overflow_which_is_erased_from_and_deleted_with_its_segment() {
     let site = Site::new(DAY);
     for _ in 0..2_000 {
         site.keep(order(1, 1));
     }
     site.block(0..0, Duration::ZERO);
-    let before = all(&site);
-    // All messages are the same and came in one millisecond, so they take no room, but a mark does.
-    let erased = erase(&site.archive, |it| {
-        blake3::hash(&it.id.to_bytes()).as_bytes()[0] < 128
-    });
-    assert!(erased.not_erased > 0, "{erased:?}");
-    assert_eq!(all(&site).len() as u64, before.len() as u64 - erased.erased);
+    let mut expected = all(&site);
+    // All messages are the same and came in one millisecond, so they take no room, but their marks do.
+    for below in [64, 128] {
+        let selects = |it: &ArchivedMessage| blake3::hash(&it.id.to_bytes()).as_bytes()[0] < below;
+        erase(&site.archive, selects);
+        expected.retain(|(_, it)| !selects(it));
+        assert_eq!(all(&site), expected);
+    }
+    let [overflow] = overflows(site.folder.path()).try_into().unwrap();
+    let intact = fs::read(&overflow).unwrap();
+    fs::write(&overflow, &intact[1..]).unwrap();
+    assert!(matches!(
+        site.read(&oldest_first()).1[0].cause,
+        GapCause::Damaged(_)
+    ));
+    assert_eq!(erase(&site.archive, |_| true).damaged, 1);
+    fs::write(&overflow, intact).unwrap();
     erase(&site.archive, |_| true);
-    assert_eq!(all(&site), []);
+    assert!(all(&site).is_empty() && !has_text(site.folder.path(), "name-of-1."));
+
+    for hour in 0..30 {
+        site.block(hour..hour + 1, Duration::from_secs(3_600));
+    }
+    assert!(!overflow.parent().unwrap().exists());
 }
 
 proptest! {
