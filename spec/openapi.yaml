@@ -146,7 +146,8 @@ paths:
         the oldest first.
       description: |-
         The job takes only messages that the route takes, and reaches no other binding. It replaces no
-        newer retained value, and continues after a restart; then a few messages may come twice.
+        newer retained value, and continues after a restart; then a few messages may come twice. It is refused with
+        409 while the configuration file differs from what runs.
       operationId: resend
       parameters:
       - name: route
@@ -805,7 +806,8 @@ paths:
         has given it up.
       description: |-
         The status is 200 if all of them have moved. It is 207 if one has not moved, or was refused
-        again during `wait`. The redrive continues if the client disconnects.
+        again during `wait`. The redrive continues if the client disconnects. It is refused with 409 while the
+        configuration file differs from what runs.
       operationId: redrive
       parameters:
       - name: wait
@@ -1288,6 +1290,12 @@ paths:
         required: false
         schema:
           type: string
+      - name: steps
+        in: query
+        description: "With `text` or `where`: also run the present steps on each original"
+        required: false
+        schema:
+          type: boolean
       responses:
         "200":
           description: One page
@@ -2950,7 +2958,9 @@ components:
           description: When it ended; absent while it runs.
         failed:
           type: object
-          description: How many of the matching ones have failed, by outcome.
+          description: |-
+            How many of the matching ones have failed, by outcome. For a resend, `gaps` counts the periods in which
+            messages may be missing; `notes` names them.
           additionalProperties:
             type: integer
             format: int64
@@ -3306,7 +3316,9 @@ components:
                 description: When it ended; absent while it runs.
               failed:
                 type: object
-                description: How many of the matching ones have failed, by outcome.
+                description: |-
+                  How many of the matching ones have failed, by outcome. For a resend, `gaps` counts the periods in which
+                  messages may be missing; `notes` names them.
                 additionalProperties:
                   type: integer
                   format: int64
@@ -3919,12 +3931,20 @@ components:
       - payload
       - properties
       properties:
+        bindings:
+          type: array
+          items:
+            $ref: "#/components/schemas/StepPreviewView"
+          description: "With `steps`: what the present steps make of it, at each binding that takes it."
         id:
           type: string
           description: Its id. The messages that were made from it have this `id` or `original_id`.
         payload:
           type: string
           description: The payload in base64.
+        payload_b3sum_start:
+          type: string
+          description: The first 16 digits that `b3sum` prints for its payload.
         payload_text:
           type:
           - string
@@ -4734,6 +4754,64 @@ components:
         transport:
           type: string
           description: "`MQTT`, `HTTP`, `Kafka`, `Redis Streams`, or the name of another transport."
+    StepPreviewView:
+      type: object
+      description: |-
+        What the present steps of one binding make of an original. A message of this binding with the
+        `payload_b3sum_start` of a result had that payload.
+      required:
+      - route
+      - binding
+      - changed_by
+      - results
+      - is_exact
+      properties:
+        binding:
+          type: string
+          description: The name of the binding.
+        changed_by:
+          type: array
+          items:
+            type: string
+          description: The steps that change the message.
+          example:
+          - route.1.transform
+        error:
+          type:
+          - string
+          - "null"
+          description: The error of the step that fails.
+        is_exact:
+          type: boolean
+          description: |-
+            If `true`, a message with another digest shows that the steps have changed since. It is `false` if
+            a step depends on earlier messages, or if the page had no time or room for all results.
+        results:
+          type: array
+          items:
+            $ref: "#/components/schemas/StepResultView"
+          description: The results. There is none if a step drops the message.
+        route:
+          type: string
+          description: The name of the route.
+    StepResultView:
+      type: object
+      description: One result of the steps.
+      required:
+      - payload
+      - payload_b3sum_start
+      properties:
+        payload:
+          type: string
+          description: The payload in base64.
+        payload_b3sum_start:
+          type: string
+          description: The first 16 digits that `b3sum` prints for the payload.
+        payload_text:
+          type:
+          - string
+          - "null"
+          description: The payload as text, if it is UTF-8.
     StepView:
       type: object
       description: What one step has done with the messages for a binding, since the start.

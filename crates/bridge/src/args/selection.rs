@@ -104,6 +104,9 @@ impl FromStr for Subject {
         if text.contains('~') && !text.contains('/') {
             return Ok(Self::Entry(text.parse()?));
         }
+        if text.parse::<MessageId>().is_ok() {
+            return Err(InvalidArgument::MessageIdAsTopic);
+        }
         if Path::new(text).join("journal").is_dir() {
             return Err(InvalidArgument::FolderAsTopic);
         }
@@ -244,6 +247,7 @@ mod tests {
             ("--binding a/b/c", "invalid value"),
             ("a~b", "route~binding~number"),
             ("a b", "two topics"),
+            ("019ad4a2-5614-7707-8707-070707070707", "use --id"),
             ("--contains a", "no longer exists: use --text"),
             ("--topic a", "no longer exists: write the topic"),
             ("--message-id a", "no longer exists: use --id"),

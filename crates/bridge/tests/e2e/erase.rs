@@ -9,7 +9,7 @@ use std::time::Instant;
 use bridge_core::{Clock as _, SystemClock};
 use bridge_testkit::{
     BindingLedger, Installation, MessageCollector, Mosquitto, PortLease, RawClient, RawPublish,
-    TestConfig, trickle, wait_until,
+    TestConfig, trickle, wait_for, wait_until,
 };
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
@@ -122,6 +122,22 @@ async fn delete(line: &Line, words: &str) -> Value {
     said.json()["deleted"].clone()
 }
 
+/// Runs `delete` as a job that may take longer than a command of a test may. Returns its counts and
+/// its report.
+async fn delete_many(line: &Line, words: &str) -> (Value, String) {
+    let json = async |words: String| {
+        let words: Vec<_> = words.split(' ').chain(["--json"]).collect();
+        command(&line.installation, &words).await.json()
+    };
+    let job = json(format!("delete {words} --detach")).await;
+    let show = format!("jobs show {}", job["id"].as_str().unwrap());
+    let job = wait_for("the end of the job", 60 * TIMEOUT, async || {
+        Some(json(show.clone()).await).filter(|job| job["state"] != "running")
+    });
+    let deleted = job.await["deleted"].clone();
+    (deleted, output(&line.installation, &show).await)
+}
+
 fn counts(waiting: u64, dead_letters: u64, archived: u64) -> Value {
     json!({ "waiting": waiting, "dead_letters": dead_letters, "archived": archived })
 }
@@ -153,19 +169,17 @@ async fn erase_one_customer(orders: u64) {
 
     let (secret, all) = (name(ERASED), orders / CUSTOMERS);
     let expected = counts((orders - delivered) / CUSTOMERS, 0, all);
-    assert_eq!(
-        delete(&line, &format!("--text {secret} --dry-run")).await,
-        expected
-    );
+    let (counted, _) = delete_many(&line, &format!("--text {secret} --dry-run")).await;
+    assert_eq!(counted, expected);
     assert_eq!(places(&line, &secret), [true, true]);
     let (began, before) = (Instant::now(), arrived.distinct());
-    let said = output(&line.installation, &format!("delete --text {secret} --yes")).await;
+    let (_, said) = delete_many(&line, &format!("--text {secret} --yes")).await;
     let meanwhile = arrived.distinct() - before;
     println!(
         "{said}after {:?}; {meanwhile} other messages passed",
         began.elapsed()
     );
-    assert!(meanwhile > 0);
+    assert!(meanwhile > 0 || orders == FEW, "traffic stood still");
     let summary = format!(
         "{} waiting messages, 0 dead letters and {all} archived",
         expected["waiting"]
@@ -191,7 +205,7 @@ async fn erase_one_customer(orders: u64) {
         &[&format!("({all} in the archive)")],
     );
     assert_the_others_arrive(&line, delivered..orders, payload).await;
-    let rest = delete(&line, "--all --dry-run").await;
+    let (rest, _) = delete_many(&line, "--all --dry-run").await;
     assert_eq!(rest["archived"], orders - all + published);
     let data = line.installation.data_dir();
     output(

@@ -44,7 +44,7 @@ async fn i24_a_message_is_delivered_or_deleted_while_its_queue_drains_and_never_
     fixture.waits(0, (0, 0, 0)).await;
     let accepted = fixture.sink().accepted().into_iter();
     let (kept, too_late): (Vec<_>, Vec<_>) = accepted.partition(|it| it.is_multiple_of(2));
-    assert_eq!(kept, Vec::from_iter((0..2_000).step_by(2)));
+    assert_eq!(kept, (0..2_000).step_by(2).collect::<Vec<_>>());
     assert_eq!(too_late.len() as u64 + job.deleted.waiting, 1_000);
     fixture.ledger_balances(0).await;
 }

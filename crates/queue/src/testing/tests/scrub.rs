@@ -28,7 +28,10 @@ fn with_a_settled_secret() -> (SimDisk, Journal) {
 }
 
 fn assert_all_wait(journal: &Journal) {
-    assert_eq!(numbers(journal, 0, View::Queue), Vec::from_iter(0..400));
+    assert_eq!(
+        numbers(journal, 0, View::Queue),
+        (0..400).collect::<Vec<_>>()
+    );
 }
 
 #[test]
@@ -39,7 +42,7 @@ fn a_scrub_copies_only_the_segments_with_a_message_that_has_left_and_outlasts_a_
     assert_eq!(block_on(journal.scrub()), Ok(Vec::new()));
     let after = segments(&disk);
     let gone = before.keys().filter(|path| !after.contains_key(*path));
-    assert_eq!(Vec::from_iter(gone), Vec::from_iter(before.keys().take(1)));
+    assert!(gone.eq(before.keys().take(1)), "{:?}", after.keys());
     for seed in 0..8 {
         let disk = disk.after_power_cut(seed);
         assert!(!has_secret(&disk));
