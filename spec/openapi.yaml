@@ -461,7 +461,9 @@ paths:
       tags:
       - dead letters
       summary: Delete dead letters. They cannot be restored.
-      description: The status is 200 if all of them were deleted, and 207 if one was not.
+      description: |-
+        Their payloads leave the store too. Their originals stay in the archive: see `POST /api/v1/messages/delete`.
+        The status is 200 if all of them were deleted, and 207 if one was not.
       operationId: delete
       requestBody:
         content:
@@ -489,7 +491,7 @@ paths:
               schema:
                 $ref: "#/components/schemas/DeleteResponse"
         default:
-          description: "An error: nothing was changed"
+          description: An error
           content:
             application/problem+json:
               schema:
@@ -1307,6 +1309,36 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+  /api/v1/messages/delete:
+    post:
+      tags:
+      - jobs
+      summary: >-
+        Delete messages from queues, dead letters and the archive, and remove their
+        payloads from the store.
+      description: |-
+        The job counts first. Its `notes` name what remains. If replicas share their queue, it only counts
+        the messages that wait at the others.
+      operationId: delete_messages
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/DeleteMessagesRequest"
+        required: true
+      responses:
+        "202":
+          description: The job has begun
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/JobView"
+        default:
+          description: "An error: nothing was changed"
+          content:
+            application/problem+json:
+              schema:
+                $ref: "#/components/schemas/Problem"
   "/api/v1/messages/{entry}":
     get:
       tags:
@@ -1404,48 +1436,6 @@ paths:
                 $ref: "#/components/schemas/TryResponse"
         default:
           description: An error
-          content:
-            application/problem+json:
-              schema:
-                $ref: "#/components/schemas/Problem"
-  "/api/v1/queues/{route}/{binding}/purge":
-    post:
-      tags:
-      - delivery
-      summary: >-
-        Delete the waiting messages and the dead letters of an orphaned queue. They
-        cannot be restored.
-      description: |-
-        If replicas share their queue, the job deletes the messages that wait at this replica, and the
-        dead letters of all. The status is 409 if the configuration of this replica or of another one has
-        the binding.
-      operationId: purge
-      parameters:
-      - name: route
-        in: path
-        required: true
-        schema:
-          type: string
-      - name: binding
-        in: path
-        required: true
-        schema:
-          type: string
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: "#/components/schemas/PurgeRequest"
-        required: true
-      responses:
-        "202":
-          description: A job has begun
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/JobView"
-        default:
-          description: "An error: nothing was changed"
           content:
             application/problem+json:
               schema:
@@ -2539,6 +2529,45 @@ components:
         topic:
           type: string
           description: Its topic at the source.
+    DeleteMessagesRequest:
+      type: object
+      description: The messages to delete.
+      properties:
+        confirm:
+          type: boolean
+          description: An empty selection deletes all messages. It needs `true` here.
+          default: false
+        dry_run:
+          type: boolean
+          description: Only count.
+          default: false
+        filter:
+          oneOf:
+          - $ref: "#/components/schemas/MessageQuery"
+            description: |-
+              Selects messages, as in a search. With a route, a binding, a state, a reason or entries, it
+              selects only stored messages, and the archive loses only their originals.
+          default:
+            binding: null
+            contains: null
+            digest: null
+            entry: null
+            id: null
+            key: null
+            message_id: null
+            reason: null
+            route: null
+            since: null
+            state: null
+            text: null
+            topic: null
+            until: null
+            where: null
+        keep_archive:
+          type: boolean
+          description: Leave the archive as it is.
+          default: false
+      additionalProperties: false
     DeleteRequest:
       type: object
       description: "Selects dead letters: with `ids`, or with `filter` and `limit`."
@@ -2612,6 +2641,31 @@ components:
           description: |-
             `deleted`, or else `not_found`, `already_redriven`, `store_failed`, `stopping` or
             `unanswered`.
+    DeletedView:
+      type: object
+      description: >-
+        Where the messages of a delete were. A message counts once for each binding
+        that has it.
+      required:
+      - waiting
+      - dead_letters
+      - archived
+      properties:
+        archived:
+          type: integer
+          format: int64
+          description: Messages of the archive.
+          minimum: 0
+        dead_letters:
+          type: integer
+          format: int64
+          description: Dead letters.
+          minimum: 0
+        waiting:
+          type: integer
+          format: int64
+          description: Queued and deferred messages.
+          minimum: 0
     EventView:
       type: object
       description: An event of the log.
@@ -2881,6 +2935,11 @@ components:
             How many dead letters it has to check; for a resend, about how many archived
             messages.
           minimum: 0
+        deleted:
+          oneOf:
+          - type: "null"
+          - $ref: "#/components/schemas/DeletedView"
+            description: What a delete of messages has deleted, or would delete.
         done:
           type: integer
           format: int64
@@ -2920,7 +2979,7 @@ components:
           description: The id of the job.
         kind:
           type: string
-          description: "`redrive`, `delete`, `purge` or `resend`. A purge also counts waiting messages."
+          description: "`redrive`, `delete` or `resend`."
         looked_at:
           type: integer
           format: int64
@@ -3234,6 +3293,11 @@ components:
                   How many dead letters it has to check; for a resend, about how many archived
                   messages.
                 minimum: 0
+              deleted:
+                oneOf:
+                - type: "null"
+                - $ref: "#/components/schemas/DeletedView"
+                  description: What a delete of messages has deleted, or would delete.
               done:
                 type: integer
                 format: int64
@@ -3273,7 +3337,7 @@ components:
                 description: The id of the job.
               kind:
                 type: string
-                description: "`redrive`, `delete`, `purge` or `resend`. A purge also counts waiting messages."
+                description: "`redrive`, `delete` or `resend`."
               looked_at:
                 type: integer
                 format: int64
@@ -4179,14 +4243,6 @@ components:
             - type: string
             - type: string
           description: Names with values, in their order.
-    PurgeRequest:
-      type: object
-      description: Deletes all messages of a removed binding.
-      properties:
-        confirm:
-          type: boolean
-          description: Must be true, because the messages cannot be restored.
-      additionalProperties: false
     QueueFate:
       type: string
       description: What happens to waiting messages.

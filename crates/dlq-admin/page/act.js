@@ -141,7 +141,7 @@ function question(what, meant, close, { why, instead }) {
   const form = h('form', { method: 'dialog' }, title,
     h('p', {}, redrives
       ? `Each dead letter goes back to the end of the queue of its binding, as it is. Other bindings do not get it again. ${why ?? ''}`
-      : 'Deleted dead letters cannot be restored. To keep a copy, export them first: mqtt-bridge dead-letters export.'),
+      : 'Deleted dead letters cannot be restored. Their originals stay in the archive; mqtt-bridge delete erases those too. To keep a copy, export them first: mqtt-bridge dead-letters export.'),
     which(meant),
     instead && h('p', {}, h('button', { type: 'button', class: 'link', click: instead }, 'Resend the originals through the steps instead')),
     wait && field('Wait for the results', wait),
