@@ -134,7 +134,7 @@ function facts(whole) {
   return h('section', { class: 'card' }, h('div', { class: 'card-head' }, h('h2', {}, 'Details')),
     list([
       ['Given up', when(whole.last_refusal)],
-      ['First refused', when(whole.first_refusal)],
+      ['First refused', whole.reason !== 'step_failed' && when(whole.first_refusal)],
       ['Attempts', number(whole.attempts)],
       ['Received', when(whole.received)],
       ['Replica', whole.replica && visible(whole.replica)],

@@ -96,8 +96,8 @@ struct ConfigStatus {
     is_watched: bool,
     /// The file was written in place, and waits for a reload.
     is_waiting: bool,
-    /// The text of the configuration that is in use.
-    in_use: Option<SourceFile>,
+    /// The text and the tables of the configuration that is in use.
+    in_use: Option<(SourceFile, TableFiles)>,
 }
 
 impl ConfigFile {
@@ -163,18 +163,25 @@ impl ConfigFile {
 
     /// The content that was last read is in use, as `config`.
     pub(crate) fn set_in_use(&self, config: &Config) {
-        let text = self.content().clone().and_then(|it| it.text.ok());
+        let text = self.content().clone().and_then(|it| it.content.ok());
+        let tables = self.tables.lock().clone();
         let mut status = self.lock();
-        (status.is_watched, status.in_use) = (config.reload.watch, text);
+        status.is_watched = config.reload.watch;
+        status.in_use = text.map(|text| (text, tables));
     }
 
-    /// Whether the file has another text than the one in use. This reads the file, because the watcher may
+    /// Whether the file or a table is not the one in use. This reads the files, because the watcher may
     /// be off, and notices an edit only after a second. A file that cannot be read holds no edit.
     pub(crate) async fn differs(&self) -> bool {
+        let Some((text, tables)) = self.lock().in_use.clone() else {
+            return false;
+        };
         let path = self.path.clone();
-        let now = tokio::task::spawn_blocking(move || SourceFile::read_regular(&path)).await;
-        let Ok(Ok(now)) = now else { return false };
-        self.lock().in_use.as_ref().is_some_and(|it| *it != now)
+        let differs = tokio::task::spawn_blocking(move || {
+            SourceFile::read_regular(&path).is_ok_and(|now| now != text)
+                || (tables.iter()).any(|(path, version)| FileVersion::of(path) != *version)
+        });
+        differs.await.unwrap_or(false)
     }
 
     /// A retry was refused too, after a check that `took` so long.

@@ -173,12 +173,15 @@ fn add_refusal(text: &mut Text, letter: &DeadLetterView) {
         letter.reason.clone() + &code.unwrap_or_default(),
     );
     text.optional("  details", letter.reason_string.as_ref());
-    text.field(
-        "  first refusal",
-        output::local_times(&letter.first_refusal),
-    );
-    text.field("  last refusal", output::local_times(&letter.last_refusal));
-    text.field("  attempts", letter.attempts);
+    let [first, last] = [&letter.first_refusal, &letter.last_refusal];
+    if letter.reason == "step_failed" {
+        // The destination has never seen this message.
+        text.field("  step failed", output::local_times(last));
+    } else {
+        text.field("  first refusal", output::local_times(first));
+        text.field("  last refusal", output::local_times(last));
+        text.field("  attempts", letter.attempts);
+    }
     text.optional("  replica", letter.replica.as_ref());
     text.optional("  topic there", letter.destination_topic.as_ref());
 }

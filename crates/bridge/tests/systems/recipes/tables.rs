@@ -53,6 +53,11 @@ async fn a_table_names_the_customer_and_is_reloaded_like_the_configuration() {
     recipe.settled("readings", "cloud", 1, 1).await;
 
     fs::write(&file, format!("{rows}19,Half")).unwrap();
+    let mut redrive = Command::new(PROGRAM);
+    redrive.env("BRIDGE_CONFIG", place.config_path());
+    let redrive = redrive.args(["dead-letters", "redrive", "--all", "--yes"]);
+    let refusal = String::from_utf8(redrive.output().await.unwrap().stderr).unwrap();
+    assert!(refusal.contains("reload"), "{refusal}");
     until_status(place, "reload_waiting").await;
     replace(&format!("{rows}19,Grace Hopper,0.3\n"));
     let search = r#"find --where lookup("customers";$levels[1]).tariff=="0.3""#;
@@ -83,6 +88,8 @@ async fn a_step_that_fails_on_all_messages_is_blamed_and_not_the_destination() {
         "{status}"
     );
     assert!(!status.contains("refusing"), "{status}");
+    let log = recipe.bridge.stderr();
+    assert!(log.contains("step_failed") && !log.contains("refused"), "{log}");
 
     publish(&plant, &[("meters/1", "{}")]).await;
     recipe.settled("readings", "cloud", 1, 3).await;

@@ -465,8 +465,10 @@ impl Reporter {
 
     /// A message is about to become a dead letter.
     pub(super) fn given_up(&mut self, entry: &LaneEntry, info: &DeadLetterInfo, time: &AgeTracker) {
-        if entry.origin == EntryOrigin::Source {
-            self.config.metrics.refused.inc();
+        match (entry.origin, info.reason) {
+            (EntryOrigin::Source, Reason::StepFailed) => self.config.metrics.step_failed.inc(),
+            (EntryOrigin::Source, _) => self.config.metrics.refused.inc(),
+            _ => {}
         }
         self.activity.verdicts += 1;
         self.activity.last_dead_letter = Some(info.reason);
@@ -481,6 +483,17 @@ impl Reporter {
                 message_id = %entry.message.id,
                 "an operator has given up a waiting message; it is now a dead letter"
             );
+        }
+        if info.reason == Reason::StepFailed {
+            warn_once!(
+                self, entry, info.reason, time,
+                event = "step_failed",
+                reason_string = info.reason_string,
+                message_id = %entry.message.id,
+                "a step has failed on a message, which is kept as a dead letter; further failures \
+                 for this topic are only counted"
+            );
+            return;
         }
         warn_once!(
             self, entry, info.reason, time,
