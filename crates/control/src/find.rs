@@ -15,8 +15,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, MessageId, Name, ReadLimit, Reason, Seq, StoreError, StoredEntry, StoredMessage,
-    Timestamp, Topic, View,
+    BindingKey, DeadLetterInfo, DeadLetterSelector, MessageId, Name, ReadLimit, Seq, StoreError,
+    StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
 use bridge_runtime::{Condition, ConditionType, Severity};
 use bridge_trail::{PayloadDigest, TrailGap, TrailQuery};
@@ -50,8 +50,8 @@ pub struct MessageFilter {
     pub which: TrailQuery,
     /// Filters by state.
     pub state: Option<MessageState>,
-    /// Only dead letters with this reason.
-    pub reason: Option<Reason>,
+    /// Only dead letters with this reason, that were given up in this period.
+    pub given_up: DeadLetterSelector,
     /// Only these entries of the store, unless the list is empty.
     pub entries: Vec<EntryId>,
     /// Filters by what a message says.
@@ -123,28 +123,31 @@ pub struct FoundPage {
     pub archive: Option<ArchiveSearch>,
 }
 
-/// The number of an entry of the store, and its reason if it is a dead letter.
-pub(crate) type EntryFacts = (Seq, Option<Reason>);
+/// The number of an entry of the store, and why and when it was given up if it is a dead letter.
+pub(crate) type EntryFacts<'a> = (Seq, Option<&'a DeadLetterInfo>);
 
-pub(crate) fn facts_of(entry: &StoredEntry) -> EntryFacts {
-    (entry.seq, entry.dead_letter.as_ref().map(|it| it.reason))
+pub(crate) const fn facts_of(entry: &StoredEntry) -> EntryFacts<'_> {
+    (entry.seq, entry.dead_letter.as_ref())
 }
 
 impl MessageFilter {
-    /// Whether the filter selects only entries of the store, by their ids or by a reason.
-    pub const fn names_entries(&self) -> bool {
-        self.reason.is_some() || !self.entries.is_empty()
+    /// Whether the filter selects only entries of the store: by their ids, or as dead letters.
+    pub fn names_entries(&self) -> bool {
+        self.given_up != DeadLetterSelector::ALL || !self.entries.is_empty()
     }
 
-    /// Checks `reason` and `entries`. `entry` is `None` for a message that is not in the store.
-    pub(crate) fn matches_entry(&self, binding: &BindingKey, entry: Option<EntryFacts>) -> bool {
-        let Some((seq, reason)) = entry else {
+    /// Checks `given_up` and `entries`. `entry` is `None` for a message that is not in the store.
+    pub(crate) fn matches_entry(
+        &self,
+        binding: &BindingKey,
+        entry: Option<EntryFacts<'_>>,
+    ) -> bool {
+        let Some((seq, letter)) = entry else {
             return !self.names_entries();
         };
         let is_named = |id: &EntryId| id.seq == seq && id.binding == *binding;
-        // A reason of the broker and one of the bridge can have the same name.
-        let name = |reason: Reason| reason.as_str();
-        (self.reason).is_none_or(|wanted| reason.map(name) == Some(name(wanted)))
+        (self.given_up == DeadLetterSelector::ALL
+            || letter.is_some_and(|it| self.given_up.matches(it)))
             && (self.entries.is_empty() || self.entries.iter().any(is_named))
     }
 
@@ -381,7 +384,7 @@ impl ControlShared {
     }
 
     /// Whether the store has messages for `filter` whose route is not in the configuration.
-    fn has_unknown_route(&self, filter: &MessageFilter) -> bool {
+    pub(crate) fn has_unknown_route(&self, filter: &MessageFilter) -> bool {
         let topology = self.runtime.topology.current();
         self.runtime.store.bindings().iter().any(|key| {
             filter.which.matches_binding(key)
@@ -398,7 +401,7 @@ impl ControlShared {
         &self,
         filter: &MessageFilter,
         binding: &BindingKey,
-        (stored, entry): (&StoredMessage, Option<EntryFacts>),
+        (stored, entry): (&StoredMessage, Option<EntryFacts<'_>>),
         sent_to: Option<&Topic>,
     ) -> bool {
         let (which, message) = (&filter.which, &stored.message);

@@ -61,10 +61,11 @@ export async function sendAgain(given) {
   }
   isChoosing = false;
   const resend = (letter, because) => {
-    const { route, binding } = letter;
-    const own = letters.filter((one) => nameOf(one) === nameOf(letter));
-    const request = meant.filter ? { dead_letters: { ...meant.filter, route, binding } } : { dead_letter_ids: own.map((one) => one.id) };
-    const others = own.length < letters.length ? ' The dead letters of other bindings are not sent: select them separately.' : '';
+    const { route, binding, reason } = letter;
+    // The change of the steps may have nothing to do with dead letters that have another reason.
+    const own = letters.filter((one) => nameOf(one) === nameOf(letter) && one.reason === reason);
+    const request = meant.filter ? { dead_letters: { ...meant.filter, route, binding, reason } } : { dead_letter_ids: own.map((one) => one.id) };
+    const others = own.length < (meant.ids?.length ?? meant.total) ? ` Only the dead letters of ${nameOf(letter)} with the reason ${reason} are sent: select any others separately.` : '';
     return askResend([nameOf(letter)], request, { why: because + others, instead: redrive });
   };
   const redrive = () => ask('redrive', meant, { why, instead: archived.length > 0 && (() => resend(changed ?? archived[0], '')) });

@@ -1,14 +1,15 @@
 // The fields that choose a period of time, for the searches of messages and of dead letters.
 
 import { field, h, select } from './dom.js';
-import { zone } from './format.js';
 
+/** The zone of the browser, such as Europe/Berlin. An abbreviation would be wrong for half of the year. */
+const ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
 const TIMES = [['', 'any time'], ['15m', 'the last 15 min'], ['1h', 'the last hour'], ['24h', 'the last 24 hours'], ['7d', 'the last 7 days'], ['between', 'between …']];
 
 /** The fields `when`, `since` and `until`. A form sends the last two only while they are shown. */
 export function periodFields(label, wanted) {
   const inputs = ['since', 'until'].map((name) => h('input', { type: 'datetime-local', name, step: 1, value: wanted[name] ?? '' }));
-  const between = h('div', { class: 'between' }, field(`From (${zone()})`, inputs[0]), field(`Until (${zone()})`, inputs[1]));
+  const between = h('div', { class: 'between' }, field(`From (${ZONE})`, inputs[0]), field(`Until (${ZONE})`, inputs[1]));
   const show = () => {
     between.hidden = when.value !== 'between';
     for (const input of inputs) input.disabled = between.hidden;

@@ -6,7 +6,6 @@ import { announce, field, h, say, select } from './dom.js';
 import { localTimes, many, number, visible, words } from './format.js';
 import { outcomes } from './jobs.js';
 import { nameOf } from './model.js';
-import { earlier } from './period.js';
 
 /** How often the dialog asks for the progress of its job, in milliseconds. */
 const PACE = 500;
@@ -70,10 +69,7 @@ export function askResend(bindings, request, { why = '', instead } = {}) {
       const job = await run({ ...request, dry_run: true });
       if (job.state === 'running') await post(`/api/v1/jobs/${encodeURIComponent(job.id)}/cancel`);
       if (job.state === 'done' && job.outcomes.queued > 0) {
-        // The job has read up to the end of the millisecond in which it began.
-        const end = new Date(new Date(job.started).getTime() + 1).toISOString();
-        counted = { ...request, filter: { ...request.filter, until: earlier(request.filter?.until, end) } };
-        if (request.filter?.state === 'dead_letter') counted.dead_letters = { until: end };
+        counted = { ...request, counted_at: job.started };
         say(send, `Resend ${many(job.outcomes.queued, 'message')}`);
         send.disabled = false;
       }

@@ -25,8 +25,8 @@ const MAX_PAYLOAD: u64 = 256 << 20;
 #[derive(Debug, Args)]
 #[group(id = "selection")]
 pub(crate) struct SelectionArgs {
-    /// A topic, which may have wildcards, or ids of entries such as telemetry~cloud~4711. For dead
-    /// letters and the archive, the topic is the one at the source
+    /// A topic, which may have wildcards, or ids of entries such as telemetry~cloud~4711. The topic
+    /// is the one at the source; `find` also accepts the one at the destination
     #[arg(value_name = "TOPIC|ENTRY", help_heading = HEADING)]
     subjects: Vec<Subject>,
     /// Only messages whose payload, headers or topic contain this text, in capital or small letters
@@ -52,7 +52,7 @@ pub(crate) struct SelectionArgs {
     /// Only at bindings with this name, or only at one binding, such as telemetry/cloud
     #[arg(long, value_name = "NAME", help_heading = HEADING)]
     binding: Option<BindingSelector>,
-    /// Only messages received at this time or later; for `dead-letters`, given up. A local time
+    /// Only messages received at this time or later; if only dead letters are selected, given up then. A local time
     /// such as 03:00 or '2026-11-30 03:00', a time with its zone such as 2026-11-30T08:00:00Z, or
     /// how long ago, such as 15m, 2h or 7d
     #[arg(long, value_name = "WHEN", help_heading = HEADING)]
@@ -67,7 +67,11 @@ pub(crate) struct SelectionArgs {
     /// Only dead letters with this reason, such as `not_authorized`
     #[arg(long, value_name = "REASON", help_heading = HEADING)]
     reason: Option<Reason>,
-    // The options of 0.1.0 that others have replaced. Each one is refused with its successor.
+}
+
+/// The options of 0.1.0 that others have replaced. Each one is refused with its successor.
+#[derive(Debug, Args)]
+pub(crate) struct RemovedArgs {
     #[arg(long = "contains", value_name = "VALUE", hide = true, value_parser = removed("use --text, which also searches topics"))]
     _contains: Option<String>,
     #[arg(long = "topic", value_name = "VALUE", hide = true, value_parser = removed("write the topic without --topic"))]
@@ -213,6 +217,8 @@ mod tests {
     struct Line {
         #[command(flatten)]
         selection: SelectionArgs,
+        #[command(flatten)]
+        _removed: RemovedArgs,
     }
 
     /// The parameters of the request, or the error.

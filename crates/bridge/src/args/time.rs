@@ -74,8 +74,18 @@ fn resolve(
     now: Timestamp,
     zone: &TimeZone,
 ) -> Result<[Option<Timestamp>; 2], UsageError> {
+    let has_date = matches!(
+        since,
+        Some(TimeArg::Local(_) | TimeArg::Universal(TimeSpec::At(_)))
+    );
     let since = since.map(|it| it.resolve(now, None, zone)).transpose()?;
-    let until = until.map(|it| it.resolve(now, since, zone)).transpose()?;
+    // After a date, a time of day belongs to that date and not to today.
+    let today = since.filter(|_| has_date).unwrap_or(now);
+    let until = until.map(|it| match it {
+        TimeArg::OfDay(_) => it.resolve(today, since, zone),
+        _ => it.resolve(now, since, zone),
+    });
+    let until = until.transpose()?;
     Ok([since, until])
 }
 
@@ -99,7 +109,12 @@ impl TimeArg {
             Self::Local(local) => local,
             Self::OfDay(time) => {
                 let mut local = clock(now).date().to_datetime(time);
-                if local > clock(now) {
+                // In the hour that the clock repeats, a later time may have been already.
+                let first = zone
+                    .to_ambiguous_timestamp(local)
+                    .earlier()
+                    .map_err(wrong)?;
+                if i128::from(first.as_millisecond()) > i128::from(now.as_millis()) {
                     local = local.yesterday().map_err(wrong)?;
                 }
                 if since.is_some_and(|since| local <= clock(since)) {
@@ -164,6 +179,16 @@ mod tests {
                 "2026-06-30T22:00 2026-07-01T01:00",
             ),
             ("2026-07-01T03:00Z", "", "2026-07-01T03:00"),
+            (
+                "2026-11-20 03:00",
+                "04:00",
+                "2026-11-20T02:00 2026-11-20T03:00",
+            ),
+            (
+                "2026-11-20T22:00Z",
+                "01:00",
+                "2026-11-20T22:00 2026-11-21T00:00",
+            ),
         ] {
             assert_eq!(in_berlin(now, since, until), expected, "{since} {until}");
         }
@@ -180,6 +205,8 @@ mod tests {
         assert_eq!(chosen, "2026-10-25T00:30");
         let never = in_berlin("2026-03-29T08:00:00Z", "02:30", "");
         assert!(never.contains("is not clear"), "{never}");
+        let in_the_second_hour = in_berlin("2026-10-25T01:10:00Z", "02:30", "");
+        assert!(in_the_second_hour.contains("is not clear"));
     }
 
     #[test]

@@ -146,6 +146,12 @@ pub(crate) fn write<T>(
     result
 }
 
+/// Whether the configuration has a shared queue beside the journal that [`write`] would change.
+pub(crate) fn has_shared_queue(args: &ConnectionArgs) -> anyhow::Result<bool> {
+    let config = require_journal(registry().load(&args.config_file()?)?.0)?;
+    Ok(config.shared_queue().is_some())
+}
+
 /// A snapshot of the journal, for commands that show what the admin API does not have.
 pub(crate) fn snapshot(args: &DataDirArgs) -> anyhow::Result<JournalSnapshot> {
     Ok(match &args.data_dir {

@@ -8,7 +8,7 @@ use clap::Args;
 
 use super::dead_letters::mention_other_replica;
 use super::{confirm, jobs};
-use crate::args::selection::SelectionArgs;
+use crate::args::selection::{RemovedArgs, SelectionArgs};
 use crate::args::{HEADING, RemoteArgs};
 use crate::client::{AdminClient, as_usage, local, remote};
 use crate::exit::{self, UsageError};
@@ -19,6 +19,8 @@ use crate::exit::{self, UsageError};
 pub(crate) struct DeleteArgs {
     #[command(flatten)]
     selection: SelectionArgs,
+    #[command(flatten)]
+    _removed: RemovedArgs,
     /// All waiting messages, all dead letters and the whole archive
     #[arg(long, conflicts_with = "selection")]
     all: bool,
@@ -69,6 +71,11 @@ pub(super) fn run(args: &DeleteArgs) -> anyhow::Result<ExitCode> {
         Ok(job.as_ref().map_or(exit::status(false), jobs::exit_status))
     };
     if args.offline {
+        if !args.keep_archive && local::has_shared_queue(&args.remote.connection)? {
+            let wrong = "--offline reaches only the journal, but the archive is in the database, with \
+                         other messages. Add --keep-archive, or delete at a running bridge";
+            return Err(UsageError(wrong.to_owned()).into());
+        }
         return local::write(&args.remote.connection, command);
     }
     remote::connect(&args.remote.connection, command)

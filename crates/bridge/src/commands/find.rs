@@ -10,7 +10,7 @@ use clap::Args;
 use serde_json::json;
 
 use crate::args::SourceArgs;
-use crate::args::selection::SelectionArgs;
+use crate::args::selection::{RemovedArgs, SelectionArgs};
 use crate::client::{AdminClient, local};
 use crate::exit;
 use crate::output::{self, Column, Table, Text, format};
@@ -24,6 +24,8 @@ the command line is wrong, 3 if neither the bridge nor its data folder could be 
 pub(crate) struct FindArgs {
     #[command(flatten)]
     selection: SelectionArgs,
+    #[command(flatten)]
+    _removed: RemovedArgs,
     /// Show what was received and what was sent, as --text and --where do. This needs the archive
     #[arg(long)]
     payload: bool,
@@ -40,10 +42,7 @@ pub(crate) struct FindArgs {
 /// Asks the bridge. If the bridge does not run, reads its data folder or the
 /// database of its shared queue instead.
 pub(super) fn run(args: &FindArgs) -> anyhow::Result<ExitCode> {
-    let mut query = args.selection.query()?;
-    if args.payload && !query.reads_content() {
-        query.condition = Some("true".to_owned());
-    }
+    let query = args.selection.query()?;
     let search = async |client: &AdminClient| {
         if query.reads_content() {
             content::find(client, args, &query).await
@@ -80,7 +79,7 @@ async fn find(
         if left == 0 && !page.items.is_empty() {
             break true;
         }
-        if !args.json {
+        if !args.json && !args.payload {
             output::print(table.render(page.items.iter().map(row)))?;
         }
         messages.extend(page.items);
@@ -94,6 +93,9 @@ async fn find(
     let found = !messages.is_empty();
     if found {
         hints.clear();
+    }
+    if found && args.payload {
+        return content::with_payloads(client, args, query, (messages, gaps, more)).await;
     }
     if args.json {
         output::print_json(

@@ -1,9 +1,8 @@
 //! `mqtt-bridge resend`: sends messages of the archive to one binding again.
 
 use std::process::ExitCode;
-use std::time::Duration;
 
-use bridge_core::{BindingKey, MessageId};
+use bridge_core::BindingKey;
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{MessageQuery, ResendRequest};
 use clap::Args;
@@ -11,8 +10,7 @@ use clap::Args;
 use super::{confirm, jobs};
 use crate::args::RemoteArgs;
 use crate::args::error::InvalidArgument;
-use crate::args::selection::SelectionArgs;
-use crate::args::time;
+use crate::args::selection::{RemovedArgs, SelectionArgs};
 use crate::client::{AdminClient, as_usage, remote};
 use crate::exit::UsageError;
 use crate::output::format;
@@ -28,6 +26,8 @@ pub(super) const SPLIT_WARNING: &str =
 pub(crate) struct ResendArgs {
     #[command(flatten)]
     selection: SelectionArgs,
+    #[command(flatten)]
+    _removed: RemovedArgs,
     /// All archived messages that the route of the binding takes
     #[arg(long)]
     all: bool,
@@ -85,17 +85,12 @@ pub(super) fn run(args: &ResendArgs) -> anyhow::Result<ExitCode> {
         if of_dead_letters {
             output::eprint(format!("note: {SPLIT_WARNING}\n"))?;
         }
-        let (mut counted, mut counted_at) = (request.clone(), None);
+        let mut counted = request.clone();
         if !args.dry_run && !args.yes {
-            let Some(end) = count_and_ask(client, &key, &request).await? else {
+            counted.counted_at = count_and_ask(client, &key, &request).await?;
+            if counted.counted_at.is_none() {
                 return confirm::nothing_done();
-            };
-            // What arrives or is given up while the operator reads the question was not counted.
-            time::end_at(&mut counted.filter.until, end.clone());
-            if of_dead_letters && request.filter.entry.is_none() {
-                counted.dead_letters.get_or_insert_default().until = Some(end.clone());
             }
-            counted_at = Some(end);
         }
         let call = api::resend(&key, &counted);
         if args.detach {
@@ -107,14 +102,14 @@ pub(super) fn run(args: &ResendArgs) -> anyhow::Result<ExitCode> {
             .as_ref()
             .filter(|it| of_dead_letters && !it.dry_run && jobs::is_complete(it))
         {
-            let until = counted_at.as_ref().unwrap_or(&job.started);
+            let until = counted.counted_at.as_ref().unwrap_or(&job.started);
             output::eprint(delete_advice(&key, &request.filter, until))?;
         }
         Ok(job.as_ref().map_or(exit::status(false), jobs::exit_status))
     })
 }
 
-/// Shows a dry run, and asks whether to send its messages. If so, returns the end of the period that it has read.
+/// Shows a dry run, and asks whether to send its messages. If so, returns the time of the count.
 async fn count_and_ask(
     client: &AdminClient,
     key: &BindingKey,
@@ -133,14 +128,9 @@ async fn count_and_ask(
     let Some(job) = job.filter(|it| it.state == "done" && it.outcomes.queued > 0) else {
         return Ok(None);
     };
-    let end = job
-        .id
-        .parse::<MessageId>()?
-        .created_at()
-        .after(Duration::from_millis(1));
     let messages = format::count(job.outcomes.queued, "message");
     let is_confirmed = confirm::ask(&format!("Send {messages} to {key} of {}", client.target()))?;
-    Ok(is_confirmed.then(|| end.to_string()))
+    Ok(is_confirmed.then_some(job.started))
 }
 
 /// Says how to delete the dead letters whose originals were resent. They were given up before `until`.

@@ -333,3 +333,21 @@ async fn deleted_dead_letters_are_in_no_file_also_after_redrives_and_without_a_r
     assert_eq!(places(&line, &name(4)), [false, false]);
     assert_eq!(places(&line, &name(3)), [false, true]);
 }
+
+#[tokio::test]
+async fn a_key_also_deletes_the_copy_at_a_route_that_has_no_keys() {
+    let line = shop("").await;
+    line.installation.edit(|text| {
+        text.replace("topics: ['t/#']", "topics: ['t/#', orders]")
+            .replace("steps: []", "trail_key: .customer")
+    });
+    output(&line.installation, "reload").await;
+    for route in ["all", "live"] {
+        output(&line.installation, &format!("bindings pause {route}/out")).await;
+    }
+    publish_orders(&line, 0..CUSTOMERS).await;
+    line.queued(CUSTOMERS).await;
+    let deleted = delete(&line, &format!("--key {ERASED} --yes")).await;
+    assert_eq!(deleted, counts(2, 0, 1));
+    assert_eq!(places(&line, &name(ERASED)), [false, false]);
+}

@@ -123,7 +123,7 @@ impl ContentFilter {
     }
 
     /// On how many messages the condition has failed since the last call, and its first error.
-    pub(crate) fn take_failures(&self) -> Option<(u64, String)> {
+    pub fn take_failures(&self) -> Option<(u64, String)> {
         let (count, first) = std::mem::take(&mut *self.failures.lock());
         Some((count, first?))
     }
@@ -144,9 +144,11 @@ impl MessageFilter {
     pub(crate) fn archive_query(&self) -> ArchiveQuery {
         let last = self.which.ids.iter().map(|id| id.created_at()).max();
         let after_last = last.map(|last| last.after(Duration::from_millis(1)));
+        // An original has arrived before its dead letter was given up.
+        let ends = [self.which.until, self.given_up.until, after_last];
         ArchiveQuery {
             since: self.which.begins(),
-            until: self.which.until.into_iter().chain(after_last).min(),
+            until: ends.into_iter().flatten().min(),
             text: self.content.text.clone(),
             ..ArchiveQuery::default()
         }

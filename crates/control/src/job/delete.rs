@@ -27,6 +27,9 @@ use self::selection::{DeleteSelection, Originals};
 use super::{JobId, JobObserver, JobState, JobStatus, JobTask};
 use crate::{Control, ControlError, ControlShared, MessageFilter};
 
+/// How often the job asks the archive to write its latest messages. Each attempt takes up to two seconds.
+const FLUSH_ATTEMPTS: usize = 10;
+
 /// Which messages to delete.
 #[derive(Debug, Clone)]
 pub struct Deletion {
@@ -163,6 +166,8 @@ impl DeleteWorker {
         // Messages move from other replicas to this one, never back.
         self.count_at_peers()?;
         self.delete_entries(&erased)?;
+        // Otherwise a kill could bring back entries whose originals are gone, and no delete would find them.
+        self.wait(self.shared.runtime.store.flush())??;
         // The store is scrubbed also if the archive fails.
         let archive = self.erase_archive();
         let places = self.wait(self.shared.scrub())?;
@@ -186,9 +191,12 @@ impl DeleteWorker {
         self.follow_redrives()?;
         let mut archived = 0;
         if self.selection.uses_archive {
-            // A late archive is reported at the end.
-            self.wait(self.shared.flush_archive())?;
+            self.flush_archive()?;
         }
+        let filter = &self.selection.filter;
+        let has_unknown_keys = filter.which.key.is_some() && self.shared.has_unknown_route(filter);
+        let why = "a route that is not in the file has messages, whose keys may not be known; select them with --text";
+        self.fail("unknown_keys", has_unknown_keys.into(), why);
         if self.selection.searches_archive() {
             let topology = self.shared.runtime.topology.current();
             let (mut found, selection) = (BTreeSet::new(), &self.selection);
@@ -257,23 +265,39 @@ impl DeleteWorker {
         if !self.selection.uses_archive {
             return Ok(());
         }
-        let is_written = self.wait(self.shared.flush_archive())?;
+        self.flush_archive()?;
         self.erase_originals(false)?;
-        if self.selection.searches_archive() {
-            let (topology, mut kept) = (self.shared.runtime.topology.current(), 0);
-            self.pass(&self.selection.filter.archive_query(), false, &mut |it| {
-                let is_selected = self.selection.selects_archived(&topology.routes, it);
-                let is_needed = is_selected && self.still_needed.contains(&it.id);
-                kept += u64::from(is_needed);
-                is_selected && !is_needed
-            })?;
-            let why = "originals stay, so that the next delete finds the messages made from them";
-            self.fail("original_needed", kept, why);
+        if !self.selection.searches_archive() {
+            return Ok(());
+        }
+        let (topology, selection) = (self.shared.runtime.topology.current(), &self.selection);
+        let (mut needed, mut late) = (0, 0);
+        self.pass(&selection.filter.archive_query(), false, &mut |it| {
+            if !selection.selects_archived(&topology.routes, it) {
+                return false;
+            }
+            // The job has not looked for the entries that were made from a late match.
+            let is_late = selection.follows_matches() && !selection.matches.contains(&it.id);
+            let is_needed = self.still_needed.contains(&it.id);
+            (needed, late) = (needed + u64::from(is_needed), late + u64::from(is_late));
+            !is_needed && !is_late
+        })?;
+        let why = "originals stay, so that the next delete finds the messages made from them";
+        self.fail("original_needed", needed, why);
+        let why = "matching messages came after the count; stop them at their source, and run the same delete again";
+        self.fail("came_later", late, why);
+        Ok(())
+    }
+
+    /// Waits until the archive has all messages that have come so far.
+    fn flush_archive(&self) -> Result<(), ControlError> {
+        for _ in 0..FLUSH_ATTEMPTS {
+            if self.wait(self.shared.flush_archive())? {
+                return Ok(());
+            }
         }
         let late = "its latest messages are not written yet; run the same delete again";
-        is_written
-            .then_some(())
-            .ok_or(ControlError::Archive(late.to_owned()))
+        Err(ControlError::Archive(late.to_owned()))
     }
 
     /// Goes through the archive once.

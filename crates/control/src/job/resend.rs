@@ -19,7 +19,7 @@ use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::BindingKey;
+use bridge_core::{BindingKey, Timestamp};
 use tokio::time::timeout;
 
 pub use self::record::InterruptedResend;
@@ -44,6 +44,8 @@ pub struct Resend {
     pub rate: Option<NonZeroU32>,
     /// Only run the steps, and count.
     pub dry_run: bool,
+    /// Leave out the messages that have arrived or have reached their state after this time.
+    pub counted_at: Option<Timestamp>,
     /// The selection in words.
     pub about: String,
     /// What the caller needs to make this value again after a restart: see

@@ -28,8 +28,9 @@ fn problem(why: &ReloadError) -> Problem {
 /// Refuses to send messages again with other steps or addresses than the operator sees in the file.
 pub(super) async fn require_applied_file(app: &AppState) -> Result<(), Problem> {
     if app.bridge.has_unapplied_file().await {
-        let detail = "the configuration file differs from what runs, so the messages would get the old \
-                      steps and addresses; nothing was sent. Run `mqtt-bridge reload`, or undo the edit";
+        let detail = "the configuration file differs from what runs, or a table does, so the messages would \
+                      get the old steps and addresses; nothing was sent. Run `mqtt-bridge reload`, which \
+                      applies the edit or says why it cannot; or undo the edit";
         return Err(Problem::new(ProblemKind::FileNotApplied, detail));
     }
     Ok(())

@@ -83,7 +83,13 @@ pub(crate) async fn total(
     let filter = asked.search_dead_letters(&app, &who).await?;
     query.end()?;
     let total = app.control.total(&filter, COUNT_TIMEOUT).await;
-    Ok(Json(total?.into()))
+    let failures = filter
+        .search
+        .and_then(|it| it.filter.content.take_failures());
+    Ok(Json(DeadLetterTotal {
+        expression_failures: failures.map(|(count, _)| count),
+        ..total?.into()
+    }))
 }
 
 /// Count the dead letters that match a filter by binding and reason, each with its most frequent topics.

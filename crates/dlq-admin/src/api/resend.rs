@@ -17,7 +17,7 @@ use tracing::warn;
 
 use super::configuration::require_applied_file;
 use super::jobs::{JobAudit, accepted};
-use super::selection::{FilterDisplay, invalid, require_dead_letters};
+use super::selection::{FilterDisplay, invalid, read, require_dead_letters};
 use crate::app::AppState;
 use crate::audit::Auditor;
 use crate::auth::Principal;
@@ -133,10 +133,10 @@ impl RecordedRequest {
                 "its route or binding is not the one in the path",
             ));
         }
-        if filter
-            .which
-            .since
-            .zip(filter.which.until)
+        let since = filter.which.since.or(filter.given_up.since);
+        let until = filter.which.until.or(filter.given_up.until);
+        if since
+            .zip(until)
             .is_some_and(|(since, until)| since >= until)
         {
             return Err(invalid("since", "it must be earlier than `until`"));
@@ -184,6 +184,9 @@ impl RecordedRequest {
             dead_letters,
             rate: request.rate.and_then(NonZeroU32::new),
             dry_run: request.dry_run,
+            counted_at: read("counted_at", request.counted_at.as_ref(), |text| {
+                request::instant(text, now)
+            })?,
             request: json!(self),
         })
     }

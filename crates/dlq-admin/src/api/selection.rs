@@ -7,7 +7,7 @@ use bridge_control::{
     MessageState,
 };
 use bridge_core::escape::escape;
-use bridge_core::{MessageId, Reason, Timestamp, TopicFilter, TopicSearch};
+use bridge_core::{DeadLetterSelector, MessageId, Reason, Timestamp, TopicFilter, TopicSearch};
 use bridge_runtime::{PayloadDigest, TextSearch, TrailQuery};
 use serde_json::json;
 
@@ -93,7 +93,9 @@ impl MessageQuery {
         if self.id.is_some() && self.message_id.is_some() {
             return Err(invalid("message_id", "use either this or `id`"));
         }
-        let id = read("id", self.id.as_ref(), str::parse::<MessageId>)?;
+        let id = read("id", self.id.as_ref(), |text| {
+            text.split(',').map(str::parse::<MessageId>).collect()
+        })?;
         let reason = read("reason", self.reason.as_ref(), str::parse::<Reason>)?;
         let mut state = read("state", self.state.as_ref(), MessageState::parse)?;
         if reason.is_some() {
@@ -102,20 +104,29 @@ impl MessageQuery {
         let entries = read("entry", self.entry.as_ref(), |text| {
             text.split(',').map(str::parse::<EntryId>).collect()
         })?;
+        let mut since = read("since", self.since.as_ref(), |text| instant(text, now))?;
+        let mut until = read("until", self.until.as_ref(), |text| instant(text, now))?;
+        // The time of a dead letter is the time when it was given up, in every call.
+        let of_dead_letters = state == Some(MessageState::DeadLetter);
+        let given_up = DeadLetterSelector {
+            reason,
+            since: since.take_if(|_| of_dead_letters),
+            until: until.take_if(|_| of_dead_letters),
+        };
         Ok(MessageFilter {
             which: TrailQuery {
                 topics: topics(self.topic.as_ref(), self.contains.as_ref())?,
-                ids: id.or(self.exact_id()?).into_iter().collect(),
+                ids: id.unwrap_or(Vec::from_iter(self.exact_id()?)),
                 key: read("key", self.key.as_ref(), filled)?,
                 digest: read("digest", self.digest.as_ref(), str::parse::<PayloadDigest>)?,
                 route: read("route", self.route.as_ref(), name)?,
                 binding: read("binding", self.binding.as_ref(), name)?,
-                since: read("since", self.since.as_ref(), |text| instant(text, now))?,
-                until: read("until", self.until.as_ref(), |text| instant(text, now))?,
+                since,
+                until,
                 ..TrailQuery::default()
             },
             state,
-            reason,
+            given_up,
             entries: entries.unwrap_or_default(),
             content: ContentFilter::new(text.as_deref().map(TextSearch::new), condition),
         })
@@ -134,7 +145,7 @@ impl MessageQuery {
         let MessageFilter {
             which,
             state,
-            reason,
+            given_up,
             ..
         } = self.validate(now, control)?;
         require_dead_letters(state)?;
@@ -157,10 +168,10 @@ impl MessageQuery {
         Ok(DeadLetterFilter {
             route: which.route,
             binding: which.binding,
-            reason,
+            reason: given_up.reason,
             topics: which.topics,
-            since: which.since,
-            until: which.until,
+            since: which.since.or(given_up.since),
+            until: which.until.or(given_up.until),
             message_id: self.exact_id()?,
             search: (rest != Self::default()).then(|| Box::new(search)),
         })

@@ -134,6 +134,9 @@ pub struct DeadLetterTotal {
     pub total: u64,
     /// Whether `total` is exact. If not, there are at least this many.
     pub total_is_exact: bool,
+    /// On how many dead letters `where` has failed. They do not count as matches.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expression_failures: Option<u64>,
 }
 
 /// Dead letters by binding and reason.

@@ -24,6 +24,10 @@ pub struct ResendRequest {
     pub rate: Option<u32>,
     /// Only run the steps, and count what would be sent.
     pub dry_run: bool,
+    /// The `started` of a dry run with the same selection. The job then leaves out each message that has
+    /// arrived or has reached its state since, so it sends no more than was counted.
+    #[schema(format = DateTime)]
+    pub counted_at: Option<String>,
     /// An empty selection resends everything that the route takes. It needs `true` here.
     pub confirm: bool,
 }

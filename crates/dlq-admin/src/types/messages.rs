@@ -3,8 +3,9 @@
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-/// Selects messages, in every call. Each field narrows the selection. For dead letters, topics are those
-/// at the source, payloads are those after the steps, and times say when they were given up.
+/// Selects messages, in every call. Each field narrows the selection. In a selection of dead letters, times
+/// say when they were given up. Calls below `/dead-letters` look at the payloads after the steps. Only a
+/// search also knows the topics at the destinations.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -23,7 +24,8 @@ pub struct MessageQuery {
     #[serde(rename = "where")]
     #[param(example = ".order == 4711")]
     pub condition: Option<String>,
-    /// The id of the message. This also finds the messages that steps, a redrive or a resend have made from it.
+    /// The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+    /// or a resend have made from it.
     pub id: Option<String>,
     /// The value that the `trail_key` of the route names. Its first 128 bytes are compared.
     #[param(example = "ORDER-4711")]

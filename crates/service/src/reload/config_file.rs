@@ -171,14 +171,14 @@ impl ConfigFile {
     }
 
     /// Whether the file or a table is not the one in use. This reads the files, because the watcher may
-    /// be off, and notices an edit only after a second. A file that cannot be read holds no edit.
+    /// be off, and notices an edit only after a second. A pipe or a deleted file holds no edit.
     pub(crate) async fn differs(&self) -> bool {
         let Some((text, tables)) = self.lock().in_use.clone() else {
             return false;
         };
         let path = self.path.clone();
         let differs = tokio::task::spawn_blocking(move || {
-            SourceFile::read_regular(&path).is_ok_and(|now| now != text)
+            SourceFile::read_regular(&path).map_or_else(|_| path.is_file(), |now| now != text)
                 || (tables.iter()).any(|(path, version)| FileVersion::of(path) != *version)
         });
         differs.await.unwrap_or(false)

@@ -11,7 +11,7 @@ use bridge_dlq_admin::types::{DeadLetterTotal, MessageQuery, RedriveRequest, Red
 use clap::Args;
 
 use super::originals;
-use crate::args::selection::SelectionArgs;
+use crate::args::selection::{RemovedArgs, SelectionArgs};
 use crate::args::{ConnectionArgs, HEADING, parse_wait, time};
 use crate::client::{AdminClient, ClientError, local, remote};
 use crate::commands::{confirm, jobs};
@@ -31,6 +31,8 @@ const MAX_FULL_LISTING: usize = 100;
 struct ChangeArgs {
     #[command(flatten)]
     selection: SelectionArgs,
+    #[command(flatten)]
+    _removed: RemovedArgs,
     /// All dead letters
     #[arg(long, conflicts_with = "selection")]
     all: bool,
@@ -83,6 +85,9 @@ pub(super) fn redrive(args: &RedriveArgs) -> anyhow::Result<ExitCode> {
     common.connect(async |client| {
         if !common.json {
             output::eprint(common.advice(client, request.filter.as_ref()).await)?;
+        }
+        if let Some(filter) = &request.filter {
+            super::list::mention_failures(client, filter).await?;
         }
         if dry_run {
             let render = |response| render_redrive(response, "would move");
@@ -142,7 +147,8 @@ impl ChangeArgs {
             let wrong = "which dead letters? Use ids, a filter such as --binding, or --all";
             return Err(UsageError(wrong.to_owned()).into());
         }
-        (request.filter, request.limit, request.confirm) = (Some(filter), self.limit, self.all);
+        // `--state dead_letter` selects all of them too.
+        (request.filter, request.limit, request.confirm) = (Some(filter), self.limit, true);
         Ok(request)
     }
 
@@ -170,6 +176,7 @@ impl ChangeArgs {
         let exactly = |total| DeadLetterTotal {
             total,
             total_is_exact: true,
+            expression_failures: None,
         };
         let Some(filter) = filter else {
             return Ok(exactly(self.selection.entries().count() as u64));

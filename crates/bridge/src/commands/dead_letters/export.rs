@@ -8,7 +8,7 @@ use bridge_dlq_admin::types::UnreadableEntry;
 use clap::Args;
 
 use crate::args::SourceArgs;
-use crate::args::selection::SelectionArgs;
+use crate::args::selection::{RemovedArgs, SelectionArgs};
 use crate::client::local;
 use crate::exit;
 use crate::output::{self, ExportWriter, format};
@@ -20,6 +20,8 @@ pub(crate) struct ExportArgs {
     source: SourceArgs,
     #[command(flatten)]
     selection: SelectionArgs,
+    #[command(flatten)]
+    _removed: RemovedArgs,
     /// Write to this file, which appears only when the export is complete. The default is standard
     /// output
     #[arg(long, short, value_name = "FILE")]
@@ -28,8 +30,10 @@ pub(crate) struct ExportArgs {
 
 /// Exports complete dead letters. The exit status is 1 if some cannot be read.
 pub(super) fn run(args: &ExportArgs) -> anyhow::Result<ExitCode> {
-    let call = api::export(&args.selection.query()?);
+    let query = args.selection.query()?;
+    let call = api::export(&query);
     local::read_or_connect(&args.source, async |client| {
+        super::list::mention_failures(client, &query).await?;
         let mut writer = ExportWriter::open(args.output.as_deref())?;
         let (mut written, mut unreadable) = (0, 0);
         let exported = client.for_each_line(&call, |line| {

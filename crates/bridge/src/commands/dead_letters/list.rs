@@ -8,7 +8,7 @@ use clap::Args;
 use serde_json::json;
 
 use crate::args::SourceArgs;
-use crate::args::selection::SelectionArgs;
+use crate::args::selection::{RemovedArgs, SelectionArgs};
 use crate::client::{AdminClient, local};
 use crate::output::{self, Column, Table, Text, format};
 
@@ -19,6 +19,8 @@ pub(crate) struct ListArgs {
     source: SourceArgs,
     #[command(flatten)]
     selection: SelectionArgs,
+    #[command(flatten)]
+    _removed: RemovedArgs,
     /// Show at most this many
     #[arg(long, value_name = "COUNT", default_value_t = 50)]
     limit: usize,
@@ -34,6 +36,7 @@ pub(crate) struct ListArgs {
 pub(super) fn run(args: &ListArgs) -> anyhow::Result<ExitCode> {
     let query = args.selection.query()?;
     local::read_or_connect(&args.source, async |client| {
+        mention_failures(client, &query).await?;
         list(client, args, &query).await
     })
 }
@@ -94,6 +97,7 @@ async fn list(
     let DeadLetterTotal {
         total,
         total_is_exact,
+        ..
     } = total;
     let rest = match &client.folder {
         None => {
@@ -111,6 +115,22 @@ async fn list(
     output::print(output::escape_json(
         &format!("\n]{rest}\n").replacen('{', ",", 1),
     ))
+}
+
+/// Says so if `--where` fails on some dead letters, which are then not selected.
+pub(super) async fn mention_failures(
+    client: &AdminClient,
+    query: &MessageQuery,
+) -> anyhow::Result<()> {
+    if query.condition.is_some()
+        && let Some(count) = (client.call(api::dead_letter_total(query)).await?).expression_failures
+    {
+        output::eprint(format!(
+            "the expression fails on {}, which are not selected; `find` with the same selection says why\n",
+            format::count(count, "dead letter")
+        ))?;
+    }
+    Ok(())
 }
 
 /// Says so if another replica may have further dead letters.

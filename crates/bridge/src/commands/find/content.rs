@@ -1,6 +1,6 @@
 //! `find --text` and `find --where`: each original, with what became of it.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
@@ -19,6 +19,8 @@ use crate::output::{self, Progress, Text, format};
 
 /// A search that takes longer shows its progress.
 const QUIET_TIME: Duration = Duration::from_secs(1);
+/// How many originals one search names by their ids.
+const IDS_PER_SEARCH: usize = 50;
 /// How many characters of a payload are shown.
 const MAX_SHOWN: usize = 500;
 
@@ -41,9 +43,54 @@ pub(super) async fn find(
     args: &FindArgs,
     query: &MessageQuery,
 ) -> anyhow::Result<ExitCode> {
-    let (limit, began) = (args.limit.max(1), Instant::now());
-    let (mut results, mut cursor, mut progress) = (Results::default(), None, None);
-    let mut more = loop {
+    let (mut results, limit) = (Results::default(), args.limit.max(1));
+    let more = search(client, args, (query, limit), &mut results).await?
+        || results.add_topics(client, query, limit).await?;
+    report(args, query, results, more)
+}
+
+/// Shows the messages that a plain search has found for `query`, each under its original.
+pub(super) async fn with_payloads(
+    client: &AdminClient,
+    args: &FindArgs,
+    query: &MessageQuery,
+    (messages, gaps, more): (Vec<MessageView>, Vec<String>, bool),
+) -> anyhow::Result<ExitCode> {
+    let originals = messages.iter().map(|it| {
+        let earlier = it.original_id.as_ref().or(it.redriven_from.as_ref());
+        earlier.unwrap_or(&it.id).clone()
+    });
+    let originals = Vec::from_iter(originals.collect::<BTreeSet<_>>());
+    let mut results = Results {
+        gaps,
+        ..Results::default()
+    };
+    let mut by_id = MessageQuery {
+        condition: Some("true".to_owned()),
+        route: query.route.clone(),
+        binding: query.binding.clone(),
+        state: query.state.clone(),
+        reason: query.reason.clone(),
+        entry: query.entry.clone(),
+        ..MessageQuery::default()
+    };
+    for ids in originals.rchunks(IDS_PER_SEARCH) {
+        by_id.id = Some(ids.join(","));
+        search(client, args, (&by_id, usize::MAX), &mut results).await?;
+    }
+    results.add_messages(messages);
+    report(args, &by_id, results, more)
+}
+
+/// Adds up to `limit` originals to `results`, and prints the complete ones. Returns whether there may be more.
+async fn search(
+    client: &AdminClient,
+    args: &FindArgs,
+    (query, limit): (&MessageQuery, usize),
+    results: &mut Results,
+) -> anyhow::Result<bool> {
+    let (began, mut cursor, mut progress) = (Instant::now(), None, None);
+    Ok(loop {
         let left = limit.saturating_sub(results.originals.len());
         // The outcomes of the last originals need pages too.
         let size = if left == 0 { limit } else { left };
@@ -83,9 +130,16 @@ pub(super) async fn find(
         if cursor.is_none() || results.without_original().count() >= limit {
             break cursor.is_some();
         }
-    };
-    drop(progress);
-    more = more || results.add_topics(client, query, limit).await?;
+    })
+}
+
+/// Prints what [`search`] has not printed yet.
+fn report(
+    args: &FindArgs,
+    query: &MessageQuery,
+    mut results: Results,
+    more: bool,
+) -> anyhow::Result<ExitCode> {
     let mut text = results.complete(query);
     let found = !(results.originals.is_empty() && results.messages.is_empty());
     if found {
@@ -146,12 +200,16 @@ pub(super) async fn find(
 impl Results {
     fn add(&mut self, page: MessagePage) {
         self.originals.extend(page.originals);
+        self.add_messages(page.items);
+        add_new(&mut self.gaps, page.gaps);
+        add_new(&mut self.hints, page.hints);
+    }
+
+    fn add_messages(&mut self, messages: Vec<MessageView>) {
         let is_new = |it: &MessageView| {
             (self.seen).insert([Some(it.id.clone()), it.route.clone(), it.binding.clone()])
         };
-        self.messages.extend(page.items.into_iter().filter(is_new));
-        add_new(&mut self.gaps, page.gaps);
-        add_new(&mut self.hints, page.hints);
+        self.messages.extend(messages.into_iter().filter(is_new));
     }
 
     /// Adds the messages whose topic contains the text. The archive may be off, reaches less far back than

@@ -18,7 +18,7 @@ fn ids(list: &Value, field: &str) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn find_list_redrive_and_resend_choose_the_same_dead_letters() {
+async fn find_list_redrive_resend_and_delete_choose_the_same_dead_letters() {
     let destination = Mosquitto::builder()
         .acl("topic readwrite big/#\n")
         .config_line("max_packet_size 200");
@@ -56,6 +56,10 @@ async fn find_list_redrive_and_resend_choose_the_same_dead_letters() {
     };
     let by_id = format!("--id {}", letter("big/b", "message_id"));
     let by_entries = format!("{} {}", letter("big/a", "id"), letter("denied/a", "id"));
+    // This one came with the others, but was given up a second later.
+    let given_up = letter("denied/a", "last_refusal");
+    let [late, early] =
+        ["since", "until"].map(|it| format!("--state dead_letter --{it} {given_up}"));
 
     for (selection, topics) in [
         ("+/a --state dead_letter", &["big/a", "denied/a"][..]),
@@ -64,6 +68,8 @@ async fn find_list_redrive_and_resend_choose_the_same_dead_letters() {
         ("--where .order>4711 --reason not_authorized", &["denied/a"]),
         ("--key 4711", &["big/a"]),
         (&by_id, &["big/b"]),
+        (&late, &["denied/a"]),
+        (&early, &["big/a", "big/b"]),
         (&by_entries, &["big/a", "denied/a"]),
     ] {
         let mut expected: Vec<_> = topics.iter().map(|it| letter(it, "id")).collect();
@@ -88,6 +94,17 @@ async fn find_list_redrive_and_resend_choose_the_same_dead_letters() {
         );
         let resent = json(format!("resend --binding out {selection} --dry-run")).await;
         assert_eq!(resent["matched"], expected.len(), "resend {selection}");
+        let deleted = json(format!("delete {selection} --dry-run")).await;
+        let deleted = &deleted["deleted"]["dead_letters"];
+        assert_eq!(*deleted, expected.len(), "delete {selection}");
+        let found = json(format!("find {selection} --payload")).await;
+        let counts = ["originals", "messages"].map(|it| found[it].as_array().unwrap().len());
+        assert_eq!(counts, [expected.len(); 2], "find {selection} --payload");
+    }
+    for action in ["list", "export", "redrive --dry-run"] {
+        let words = format!("dead-letters {action} --where .order.part");
+        let said = command(&line.installation, &words.split(' ').collect::<Vec<_>>()).await;
+        assert_says(&said.all(), &["the expression fails on 3 dead letters"]);
     }
 }
 

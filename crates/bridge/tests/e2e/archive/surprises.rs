@@ -26,7 +26,10 @@ async fn find_shows_what_was_sent_until_the_steps_change_and_then_says_so() {
     line.drained(1).await;
 
     let sent = format!("sent: {}", arrived.text());
-    for search in ["find --text 4711", "find orders --payload"] {
+    let file = line.installation.config_path().with_file_name("sent");
+    std::fs::write(&file, arrived.text()).unwrap();
+    let by_result = format!("find --payload-file {} --payload", file.display());
+    for search in ["find --text 4711", "find orders --payload", &by_result] {
         let found = output(&line.installation, search).await;
         assert_says(&found, &[ORDER, &sent, "changed by route.2.transform;"]);
     }
@@ -116,6 +119,29 @@ async fn what_arrives_while_the_question_is_open_is_not_sent_again() {
         });
         assert_says(&shown, &expected);
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn what_is_delivered_while_the_question_is_open_is_not_sent_again() {
+    let line = Line::start(|config| config.top(ARCHIVE)).await;
+    line.publish([order(1, 90)]).await;
+    line.drained(1).await;
+    output(&line.installation, "bindings pause all/out").await;
+    line.publish([order(2, 90), order(3, 90)]).await;
+    line.queued(2).await;
+    let config = line.installation.config_path();
+    let words = "resend --binding out --state delivered -c".split(' ');
+    let args: Vec<_> = words.chain(config.to_str()).collect();
+    let (_, shown) = block_in_place(|| {
+        asked_on_a_terminal(&args, || {
+            Handle::current().block_on(async {
+                output(&line.installation, "bindings resume all/out").await;
+                line.drained(3).await;
+            });
+            "y\n"
+        })
+    });
+    assert_says(&shown, &["Send 1 message to", "1 of 1 resent"]);
 }
 
 #[tokio::test]

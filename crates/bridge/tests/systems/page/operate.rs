@@ -141,7 +141,7 @@ async fn a_job_that_gets_no_further_says_where_and_why_until_it_does() {
 
 #[tokio::test]
 #[ignore = "long suite: the gate opens the page only for the night call and for markup"]
-async fn the_queues_of_removed_bindings_are_reassigned_and_purged() {
+async fn the_queues_of_removed_bindings_are_reassigned_and_deleted() {
     let routes = "  old: { from: { session: plant, topics: [old/#] }, delivery: outbox, \
                   bindings: { a: { session: cloud }, b: { session: cloud, topic: \"b/{topic}\" } } }\n";
     let stage = Stage::with(StageOptions {
@@ -177,7 +177,7 @@ async fn the_queues_of_removed_bindings_are_reassigned_and_purged() {
     desk.sees_condition("queue_orphaned", "the queue of old/b")
         .await;
 
-    desk.click("button", "Purge").await;
+    desk.click("button", "Delete").await;
     browser.find("//*[@id='ask-sure']").await.click().await;
     desk.click("button", "Delete for good").await;
     browser.sees("but not in the archive").await;

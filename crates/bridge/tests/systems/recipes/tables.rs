@@ -89,7 +89,10 @@ async fn a_step_that_fails_on_all_messages_is_blamed_and_not_the_destination() {
     );
     assert!(!status.contains("refusing"), "{status}");
     let log = recipe.bridge.stderr();
-    assert!(log.contains("step_failed") && !log.contains("refused"), "{log}");
+    assert!(
+        log.contains("step_failed") && !log.contains("refused"),
+        "{log}"
+    );
 
     publish(&plant, &[("meters/1", "{}")]).await;
     recipe.settled("readings", "cloud", 1, 3).await;

@@ -61,7 +61,7 @@ struct SelectedPage {
 
 /// What one sweep through a binding could not delete yet.
 #[derive(Default)]
-struct Leftovers {
+struct BusyEntries {
     entries: BTreeSet<Seq>,
     in_memory: u64,
     /// The matches in the archive that they were made from.
@@ -217,7 +217,12 @@ impl DeleteWorker {
         let store = &self.shared.runtime.store;
         let read = if reader.view == View::DeadLetters {
             let from = ReadFrom::After(reader.after);
-            store.read_dead_letters(reader.binding, self.selection.given_up, from, PAGE_LIMIT)
+            store.read_dead_letters(
+                reader.binding,
+                self.selection.filter.given_up,
+                from,
+                PAGE_LIMIT,
+            )
         } else {
             store.read(reader.binding, reader.view, reader.after, PAGE_LIMIT)
         };
@@ -251,8 +256,8 @@ impl DeleteWorker {
     }
 
     /// Goes through a binding once, and deletes what it can.
-    fn sweep(&mut self, key: &BindingKey, erased: &Originals) -> Result<Leftovers, ControlError> {
-        let (shared, mut left) = (self.shared.clone(), Leftovers::default());
+    fn sweep(&mut self, key: &BindingKey, erased: &Originals) -> Result<BusyEntries, ControlError> {
+        let (shared, mut left) = (self.shared.clone(), BusyEntries::default());
         let runtime = &shared.runtime;
         // The job does not wait for messages that came after its start: more of them may always come.
         let started = self.id.created_at();
@@ -370,7 +375,7 @@ impl DeleteWorker {
                 let id = EntryId { binding, seq };
                 begun.push(self.shared.begin_move(&id, DeadLetterAction::Delete).await);
             }
-            let given_up = async {
+            let timed_out = async {
                 self.cancelled.cancelled().await;
                 sleep(CANCEL_TIMEOUT).await;
             };
@@ -378,7 +383,7 @@ impl DeleteWorker {
                 biased;
                 outcomes = join_all(begun) => outcomes,
                 // The store finishes the moves or not, whether or not the job waits.
-                () = given_up => vec![EntryOutcome::Unanswered; entries.len()],
+                () = timed_out => vec![EntryOutcome::Unanswered; entries.len()],
             }
         });
         let (mut results, mut moved, mut failure) = (Vec::new(), Vec::new(), None);

@@ -4,9 +4,7 @@ use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::time::Duration;
 
-use bridge_core::{
-    BindingKey, DeadLetterSelector, Message, MessageId, StoredMessage, Timestamp, View,
-};
+use bridge_core::{BindingKey, Message, MessageId, StoredMessage, Timestamp, View};
 use bridge_runtime::RouteSpec;
 use bridge_trail::{ArchiveQuery, ArchivedMessage};
 
@@ -19,8 +17,6 @@ pub(super) const MAX_IDS: usize = 500_000;
 #[derive(Debug)]
 pub(super) struct DeleteSelection {
     pub(super) filter: MessageFilter,
-    /// The part of the selection that the store checks for dead letters.
-    pub(super) given_up: DeadLetterSelector,
     /// Whether the job changes the archive at all.
     pub(super) uses_archive: bool,
     /// The archived messages that the filter selects, if [`Self::follows_matches`].
@@ -42,20 +38,9 @@ pub(super) struct Originals(BTreeSet<Original>);
 // === impl DeleteSelection ===
 
 impl DeleteSelection {
-    pub(super) fn new(mut filter: MessageFilter, uses_archive: bool) -> Self {
-        let mut given_up = DeadLetterSelector::ALL;
-        // As in an export. With the time of arrival, this could take a dead letter that an export with
-        // the same time has not seen.
-        if filter.state == Some(MessageState::DeadLetter) {
-            given_up = DeadLetterSelector {
-                reason: filter.reason,
-                since: filter.which.since.take(),
-                until: filter.which.until.take(),
-            };
-        }
+    pub(super) const fn new(filter: MessageFilter, uses_archive: bool) -> Self {
         Self {
             filter,
-            given_up,
             uses_archive,
             matches: BTreeSet::new(),
         }
@@ -63,21 +48,20 @@ impl DeleteSelection {
 
     /// Whether the filter itself selects archived messages. The archive knows no bindings and no
     /// states, so a filter with these would select too much there.
-    pub(super) const fn searches_archive(&self) -> bool {
+    pub(super) fn searches_archive(&self) -> bool {
         // Each further field of the filter needs a decision here, and in `needs_no_message`.
         let MessageFilter {
             which,
             state,
-            reason,
-            entries,
+            given_up: _,
+            entries: _,
             content: _,
         } = &self.filter;
         self.uses_archive
             && which.route.is_none()
             && which.binding.is_none()
             && state.is_none()
-            && reason.is_none()
-            && entries.is_empty()
+            && !self.filter.names_entries()
     }
 
     /// Whether the filter looks at something that steps can change. Then an entry is also selected if
@@ -114,25 +98,21 @@ impl DeleteSelection {
             && selects_original(&self.filter, routes, it)
     }
 
+    /// A topic is the one at the source. The archive has no other, so a topic at the destination would
+    /// delete waiting messages, and leave the delivered ones.
     pub(super) fn selects(
         &self,
         shared: &ControlShared,
         binding: &BindingKey,
-        (stored, entry): (&StoredMessage, Option<EntryFacts>),
+        message: (&StoredMessage, Option<EntryFacts<'_>>),
     ) -> bool {
-        self.match_behind(stored).is_some() || {
-            let has_topics = !self.filter.which.topics.is_empty();
-            let sent_to = has_topics
-                .then(|| shared.sent_to(binding, stored))
-                .flatten();
-            shared.matches(&self.filter, binding, (stored, entry), sent_to.as_ref())
-        }
+        self.match_behind(message.0).is_some()
+            || shared.matches(&self.filter, binding, message, None)
     }
 
-    /// The match in the archive that `stored` was made from.
+    /// The match in the archive that `stored` is, or was made from.
     pub(super) fn match_behind(&self, stored: &StoredMessage) -> Option<MessageId> {
-        let id = stored.original_id()?;
-        self.matches.contains(&id).then_some(id)
+        Original::id_of(stored).filter(|id| self.matches.contains(id))
     }
 
     /// The original of a selected entry, unless the filter is known to select it too.
@@ -154,12 +134,15 @@ impl DeleteSelection {
 
 impl Original {
     fn of(stored: &StoredMessage) -> Self {
-        match (stored.original_id(), stored.cause) {
-            (Some(id), _) => Self::Id(id),
-            (None, None) => Self::Id(stored.id),
-            (None, Some(cause)) if cause.redrives <= 1 => Self::Id(cause.id),
-            (None, Some(_)) => Self::unchanged(stored.received, &stored.message),
-        }
+        let unchanged = || Self::unchanged(stored.received, &stored.message);
+        Self::id_of(stored).map_or_else(unchanged, Self::Id)
+    }
+
+    fn id_of(stored: &StoredMessage) -> Option<MessageId> {
+        stored.original_id().or(match stored.cause {
+            None => Some(stored.id),
+            Some(cause) => (cause.redrives <= 1).then_some(cause.id),
+        })
     }
 
     fn unchanged(received: Timestamp, message: &Message) -> Self {

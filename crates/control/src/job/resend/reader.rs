@@ -111,18 +111,18 @@ impl ResendBatch {
     }
 
     /// Says why selected messages may be missing. The job then is no success.
-    pub(super) fn add_doubt(&mut self, why: String) {
+    pub(super) fn add_incomplete(&mut self, why: String) {
         self.failed.push((GAPS, 1));
         self.notes.push(why);
     }
 
-    /// `is_doubt` says whether the gap may hide selected messages that the job counts in no other way.
-    fn add_gap(&mut self, gap: &TrailGap, is_doubt: bool) {
+    /// `may_hide_messages` says whether the gap may hide selected messages that the job counts in no other way.
+    fn add_gap(&mut self, gap: &TrailGap, may_hide_messages: bool) {
         self.failed.extend(match gap.cause {
             GapCause::Damaged(_) => Some((DAMAGED, 1)),
             GapCause::Deleted(_) => Some((DELETED, 1)),
             GapCause::Lost(count) => Some((NOT_ARCHIVED, count)),
-            _ => is_doubt.then_some((GAPS, 1)),
+            _ => may_hide_messages.then_some((GAPS, 1)),
         });
         self.notes.push(gap.in_archive());
     }
@@ -138,7 +138,7 @@ impl OriginalReader {
         // The first run has counted these.
         if !is_resumed {
             for gap in self.gaps(&query).map_err(unreadable)? {
-                batch.add_gap(&gap, self.is_doubt(&gap));
+                batch.add_gap(&gap, self.may_hide_messages(&gap));
             }
         }
         // Durable steps need all originals, or their results would lack those that are not selected.
@@ -238,7 +238,7 @@ impl OriginalReader {
         // After a restart, the originals before the position were not looked for.
         match self.wanted.map_or(0, |missing| missing.len() as u64) {
             0 => {}
-            _ if is_resumed => batch.add_doubt(
+            _ if is_resumed => batch.add_incomplete(
                 "the job was interrupted, so it cannot say whether the archive had every original"
                     .to_owned(),
             ),
@@ -254,7 +254,7 @@ impl OriginalReader {
             .map_err(|_| ControlError::Stopping)
     }
 
-    fn is_doubt(&self, gap: &TrailGap) -> bool {
+    fn may_hide_messages(&self, gap: &TrailGap) -> bool {
         let which = &self.filter.which;
         // Without `since`, the operator asks for what the archive has.
         let is_beginning = matches!(gap.cause, GapCause::Retention | GapCause::BeforeBeginning);

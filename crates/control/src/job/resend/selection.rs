@@ -12,7 +12,7 @@ use super::reader::{NOT_FOUND, ResendBatch};
 use crate::scan::{DeadLetterReader, ReadOrder};
 use crate::{
     Control, ControlError, ControlShared, DeadLetter, DeadLetterFilter, FindCursor, FoundPage,
-    MessageFilter, MessageState, Selection,
+    MessageFilter, MessageLocation, MessageState, Selection,
 };
 
 /// The most originals that a job has in memory, at about 30 bytes each.
@@ -28,6 +28,7 @@ struct OriginalIds<'a> {
     selection: &'a MessageFilter,
     /// Later messages are results of the job itself.
     started: Timestamp,
+    counted_at: Option<Timestamp>,
     originals: BTreeSet<MessageId>,
     /// Dead letters that were redriven, and may have been redriven from an earlier one themselves.
     redriven: BTreeSet<MessageId>,
@@ -47,11 +48,12 @@ pub(super) async fn originals(
         binding,
         selection: &resend.filter,
         started,
+        counted_at: resend.counted_at,
         originals: BTreeSet::new(),
         redriven: BTreeSet::new(),
     };
     let all = DeadLetterFilter {
-        reason: resend.filter.reason,
+        reason: resend.filter.given_up.reason,
         ..DeadLetterFilter::default()
     };
     let filter = match (&resend.dead_letters, resend.filter.state) {
@@ -88,9 +90,16 @@ pub(super) async fn originals(
 }
 
 impl OriginalIds<'_> {
+    /// Whether the count has seen a message that has been in its state `since` then.
+    fn was_counted(&self, since: Timestamp) -> bool {
+        self.counted_at.is_none_or(|at| since <= at)
+    }
+
     fn add_letter(&mut self, letter: &DeadLetter) -> Result<(), ControlError> {
-        let facts = Some((letter.id.seq, Some(letter.info.reason)));
-        if !self.selection.matches_entry(self.binding, facts) {
+        let facts = Some((letter.id.seq, Some(&letter.info)));
+        if !self.selection.matches_entry(self.binding, facts)
+            || !self.was_counted(letter.info.last_refusal)
+        {
             return Ok(());
         }
         let stored = &letter.stored;
@@ -147,11 +156,18 @@ impl OriginalIds<'_> {
                     why if gap.cause == GapCause::Retention && filter.which.since.is_none() => {
                         report.notes.push(why);
                     }
-                    why => report.add_doubt(why),
+                    why => report.add_incomplete(why),
                 }
             }
             for found in page.messages {
-                self.add(found.id, found.original, found.cause)?;
+                let since = match &found.place {
+                    MessageLocation::Left { ended, .. } => *ended,
+                    MessageLocation::Deferred { info, .. } => info.first_refusal,
+                    _ => found.received,
+                };
+                if self.was_counted(since) {
+                    self.add(found.id, found.original, found.cause)?;
+                }
             }
             cursor = page.next;
             if cursor.is_none() {

@@ -114,7 +114,7 @@ impl ResendWorker {
         if !shared.flush_archive().await {
             let why =
                 "the messages of the last seconds may be missing, because the archive is slow";
-            report.add_doubt(why.to_owned());
+            report.add_incomplete(why.to_owned());
         }
         if after.is_none() {
             self.resend_batch(report, keeper).await?;
@@ -124,7 +124,7 @@ impl ResendWorker {
             after,
             ..resend.filter.archive_query()
         };
-        let mut last = started;
+        let mut last = resend.counted_at.map_or(started, |at| at.min(started));
         if let Some(wanted) = &wanted {
             let span = wanted.first().zip(wanted.last());
             let Some((first, latest)) = span else {

@@ -19,8 +19,8 @@ use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{self, Json, Query, batch_status, truncated};
 use crate::types::{
-    DeleteRequest, DeleteResponse, DeleteResult, JobView, RedriveRequest, RedriveResponse,
-    RedriveResult,
+    DeleteRequest, DeleteResponse, DeleteResult, JobView, MessageQuery, RedriveRequest,
+    RedriveResponse, RedriveResult,
 };
 
 /// Redrive dead letters. Each one goes to the end of the queue of the binding that has given it up.
@@ -53,6 +53,10 @@ pub(crate) async fn redrive(
     let input: RedriveRequest = request::json(request).await?;
     require_applied_file(&app).await?;
     let dry_run = input.dry_run;
+    let reads_content = input
+        .filter
+        .as_ref()
+        .is_some_and(MessageQuery::reads_content);
     let chosen = DeleteRequest {
         ids: input.ids,
         filter: input.filter,
@@ -70,7 +74,9 @@ pub(crate) async fn redrive(
         return jobs::begin(&app, &who, JobKind::Redrive, filter).await;
     }
     let selection = chosen.validate(&app)?;
-    let record = if dry_run {
+    let record = if dry_run && reads_content {
+        record(&app, &who, "search", &selection)
+    } else if dry_run {
         record(&app, &who, "redrive, dry run", &selection).log_only()
     } else {
         record(&app, &who, "redrive", &selection)

@@ -19,6 +19,7 @@ impl From<MatchCount> for DeadLetterTotal {
         Self {
             total: total.count(),
             total_is_exact: total.is_exact(),
+            expression_failures: None,
         }
     }
 }
