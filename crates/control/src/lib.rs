@@ -175,7 +175,7 @@ pub enum ControlError {
     TooManyToDelete(usize),
     /// A delete cannot run beside another delete or a resend.
     #[error(
-        "a delete cannot run beside another delete or a resend; `mqtt-bridge jobs show` lists them"
+        "a delete cannot run beside another delete or a resend; `mqtt-bridge jobs show` lists those of a replica"
     )]
     DeleteConflict,
     /// Entries are deleted, but the store still has their bytes.

@@ -2,7 +2,7 @@
 
 import { query } from './api.js';
 import { h, keyed, mark, say } from './dom.js';
-import { clock, duration, local, many, number, secondsSince, secondsUntil, visible, words } from './format.js';
+import { clock, duration, local, many, number, secondsSince, secondsUntil, visible, words, zone } from './format.js';
 import { groups, isTrouble, kindOf, rank } from './model.js';
 import { reconnectButton } from './sessions.js';
 import { unboundButtons } from './unbound.js';
@@ -98,7 +98,7 @@ function update(element, condition, select) {
   const { summary, since, cause, next_attempt: next, remedy, runbook, routes, bindings } = condition;
   if (at('.mark')?.title !== condition.severity) at('.severity').replaceChildren(mark(kindOf(condition), condition.severity));
   const age = secondsSince(since);
-  const began = age < DAY ? clock(since).slice(0, 5) : local(since);
+  const began = age < DAY ? `${clock(since).slice(0, 5)} ${zone(new Date(since))}` : local(since);
   say(at('summary b'), visible(summary));
   say(at('time'), `since ${began} (${duration(age)})`);
   Object.assign(at('time'), { dateTime: since, title: `${since} (UTC)` });

@@ -145,7 +145,12 @@ function showBox({ firstChild: button }, box, select) {
   say(speed, box.rate === undefined ? '–' : `${rate(box.rate)}/s`);
   say(about, condition ? `${box.isMixed ? 'some: ' : ''}${box.isSession ? sessionWords(condition) : words(condition.type)}` : '');
   say(queued, box.queued > 0 ? `${number(box.queued)} queued` : '');
-  keyed(chain, [...(box.steps ?? []).entries()], ([place]) => `step ${place}`, () => h('i', {}), (element, [, name]) => say(element, name));
+  keyed(chain, [...(box.steps ?? []).entries()], ([place]) => `step ${place}`, () => h('i', {}), (element, [place, name]) => {
+    say(element, name);
+    // The steps of two bindings do not follow each other.
+    const [owner, before] = [name, box.steps[place - 1]].map((step) => step?.match(/^(.*):/)?.[1]);
+    element.classList.toggle('beside', Boolean(before) && before !== owner);
+  });
 }
 
 /** The width of a line shows its rate, compared with the `most` of all lines. */

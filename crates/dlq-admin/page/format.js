@@ -39,7 +39,7 @@ const pad = (value) => String(value).padStart(2, '0');
 const ZONE = new Intl.DateTimeFormat('en-GB', { timeZoneName: 'short' });
 
 /** The name of the local zone at a time, as `CET` or `GMT-5`. */
-const zone = (at = new Date()) => ZONE.formatToParts(at).find((part) => part.type === 'timeZoneName').value;
+export const zone = (at = new Date()) => ZONE.formatToParts(at).find((part) => part.type === 'timeZoneName').value;
 
 /** Local time, as `30 Nov 14:03:07 CET`; with the year if it is not the current one. */
 export function local(text) {

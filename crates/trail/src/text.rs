@@ -1,12 +1,14 @@
 //! Finds a text in a message.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use bridge_core::{Message, Properties};
 use memchr::memmem::Finder;
 
 /// A text that the topic, the value of a header or the payload of a message contains. ASCII letters
-/// match in upper and in lower case. The text also matches with the escapes of JSON, such as `M\u00fcller`.
+/// match in upper and in lower case. With other letters, the text matches as it is, in lower case, in upper case, and
+/// with a capital at the start of each word. The text also matches with the escapes of JSON, such as `M\u00fcller`.
 #[derive(Debug, Clone)]
 pub struct TextSearch {
     /// One for each spelling.
@@ -17,18 +19,30 @@ pub struct TextSearch {
 impl TextSearch {
     /// A search for `text`.
     pub fn new(text: &str) -> Self {
-        let mut spellings = vec![text.to_ascii_lowercase()];
-        spellings
-            .extend([false, true].map(|only_ascii| in_json(text, only_ascii).to_ascii_lowercase()));
-        spellings.dedup();
+        // Each word as it is in a name: Иван Петров.
+        let words = text.split_inclusive(|it: char| !it.is_alphanumeric());
+        let capitalized = words.flat_map(|word| {
+            let mut letters = word.chars();
+            let first = letters.next().into_iter().flat_map(char::to_uppercase);
+            first.chain(letters.flat_map(char::to_lowercase))
+        });
+        let cases = [
+            text.to_owned(),
+            text.to_lowercase(),
+            text.to_uppercase(),
+            capitalized.collect(),
+        ];
+        let escaped = |text: String| [in_json(&text, false), in_json(&text, true), text];
+        let spellings = cases.into_iter().flat_map(escaped);
+        let spellings: BTreeSet<_> = spellings.map(|it| it.to_ascii_lowercase()).collect();
         Self {
             finders: spellings
                 .iter()
                 .map(|it| Finder::new(it).into_owned())
                 .collect(),
             has_letters: spellings
-                .concat()
-                .bytes()
+                .iter()
+                .flat_map(|it| it.bytes())
                 .any(|byte| byte.is_ascii_alphabetic()),
         }
     }
@@ -80,6 +94,18 @@ fn in_json(text: &str, only_ascii: bool) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_name_matches_in_the_capitals_of_any_alphabet() {
+        for (text, payload) in [
+            ("Müller", "MÜLLER"),
+            ("MÜLLER", r"m\u00fcller"),
+            ("иван петров", "Иван Петров"),
+            ("Öztürk-Ünal", "öztürk-ünal"),
+        ] {
+            assert!(TextSearch::new(text).is_in(payload.as_bytes()), "{text}");
+        }
+    }
 
     #[test]
     fn a_text_matches_with_the_escapes_of_json() {

@@ -86,6 +86,14 @@ fn resolve(
         _ => it.resolve(now, since, zone),
     });
     let until = until.transpose()?;
+    if since
+        .zip(until)
+        .is_some_and(|(since, until)| since >= until)
+    {
+        return Err(UsageError(
+            "--since must be earlier than --until".to_owned(),
+        ));
+    }
     Ok([since, until])
 }
 
@@ -170,6 +178,7 @@ mod tests {
             ("3:00", "", "2026-11-30T02:00"),
             ("04:00:00", "", "2026-11-29T03:00"),
             ("", "04:00", "2026-11-29T03:00"),
+            ("1h", "2h", "--since must be earlier than --until"),
             ("23:00", "01:00", "2026-11-29T22:00 2026-11-30T00:00"),
             ("03:00", "04:00", "2026-11-30T02:00 2026-11-30T03:00"),
             ("3d", "03:00", "2026-11-27T02:30 2026-11-30T02:00"),

@@ -217,8 +217,11 @@ pub(super) fn is_complete(job: &JobView) -> bool {
 
 fn show_progress(progress: &mut Progress, job: &JobView) {
     let (checked, among, done) = (job.looked_at, job.among, job.done);
+    if among == 0 && job.held_up.is_empty() {
+        return;
+    }
     let mut text = format!(", {checked} of {among} looked at, {done} done");
-    text.extend((failures(job) > 0).then(|| format!(", {} not", failures(job))));
+    text.extend((failures(job) > 0).then(|| format!(", {} failed", failures(job))));
     progress.update(
         Progress::percent(checked, among.max(1)),
         &text,

@@ -143,7 +143,7 @@ async fn print_status(client: &AdminClient, json: bool, clear: &str) -> anyhow::
     }
     for (replica, bindings) in all.iter().filter(|(replica, _)| !replica.is_self) {
         text.line("");
-        text.line(format!(
+        text.sentence(format!(
             "replica {}, seen at {}",
             replica.name, replica.seen
         ));
@@ -165,12 +165,12 @@ fn add_bridge(text: &mut Text, bridge: &BridgeView) {
     facts.extend(active.map(|holder| format!("active is {holder}")));
     let configured = bridge.configured.as_ref();
     facts.extend(configured.map(|at| format!("configuration read at {at}")));
-    text.line(facts.join(", "));
+    text.sentence(facts.join(", "));
     if bridge.budgets.memory_bytes.is_some() {
         text.line(format::budgets(&bridge.budgets, "the present rate"));
     }
     if let Some(begins) = &bridge.archive_begins {
-        text.line(format!("the archive goes back to {begins}"));
+        text.sentence(format!("the archive goes back to {begins}"));
     }
     text.line("");
 }
@@ -185,7 +185,7 @@ fn add_alarms(text: &mut Text, bridge: &BridgeView) {
             alarm.key.clone(),
             alarm.route.clone(),
             alarm.cause.clone(),
-            format::or_dash(alarm.since.as_ref()),
+            output::local_times(&format::or_dash(alarm.since.as_ref())),
         ]
     });
     text.table(
@@ -261,7 +261,7 @@ fn add_routes(text: &mut Text, routes: &[RouteView]) {
         [
             route.name.clone(),
             route.session.clone(),
-            received.to_owned(),
+            output::local_times(received),
         ]
     });
     text.table(["route", "source", "last received"].map(Column::Left), rows);

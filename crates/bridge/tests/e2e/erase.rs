@@ -351,3 +351,48 @@ async fn a_key_also_deletes_the_copy_at_a_route_that_has_no_keys() {
     assert_eq!(deleted, counts(2, 0, 1));
     assert_eq!(places(&line, &name(ERASED)), [false, false]);
 }
+
+#[tokio::test]
+async fn a_delete_that_cannot_decide_about_a_message_is_no_success() {
+    let mut line = shop("transform: '{order, name}'").await;
+    line.destination.stop().await;
+    publish_orders(&line, 0..CUSTOMERS).await;
+    line.queued(CUSTOMERS).await;
+    line.bridge.sigterm();
+    line.bridge.wait().await;
+    fs::remove_dir_all(line.installation.data_dir().join("archive")).unwrap();
+    line.bridge.relaunch();
+    line.bridge.ready().await;
+    line.publish([RawPublish::new("t/1", "no JSON")]).await;
+    let is_archived = async || {
+        let found = command(&line.installation, &["find", "--text", "no JSON"]).await;
+        (found.code == 0).then_some(())
+    };
+    wait_for("the text has arrived", TIMEOUT, is_archived).await;
+
+    for (selection, failure) in [
+        ("orders --where .customer==42", "original_missing 100"),
+        ("t/1 --where .customer==42", "expression_failed"),
+        ("--binding typo", "binding_not_found"),
+    ] {
+        let words = format!("delete {selection} --yes");
+        let said = command(&line.installation, &words.split(' ').collect::<Vec<_>>()).await;
+        assert_says(&said.all(), &["exit 1", failure]);
+    }
+}
+
+#[tokio::test]
+async fn a_delete_names_the_waiting_alarms_that_may_quote_the_customer() {
+    let mut line = shop("alarm: { key: .customer, raise: '.customer == 42' }").await;
+    line.destination.stop().await;
+    line.publish([RawPublish::new("orders", payload(ERASED))])
+        .await;
+    line.queued(1).await;
+    let said = output(&line.installation, "delete --where .customer==42 --yes").await;
+    assert_says(
+        &said,
+        &["`alarm`, which can quote a message; --text finds those (1)"],
+    );
+    let by_text = format!("--text {} --yes", name(ERASED));
+    assert_eq!(delete(&line, &by_text).await["waiting"], 1);
+}

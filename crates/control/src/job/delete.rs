@@ -14,6 +14,7 @@ mod entries;
 mod selection;
 
 use std::collections::BTreeSet;
+use std::io;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
@@ -152,6 +153,10 @@ impl ControlShared {
 
 impl DeleteWorker {
     fn run(mut self, dry_run: bool) -> Result<(), ControlError> {
+        // A resend has some originals in memory, and would queue them again.
+        if !dry_run && self.wait(self.shared.any_replica_resends())?? {
+            return Err(ControlError::DeleteConflict);
+        }
         let counts = self.count()?;
         self.change(|job| job.matched = counts.total());
         if dry_run {
@@ -171,6 +176,9 @@ impl DeleteWorker {
         // The store is scrubbed also if the archive fails.
         let archive = self.erase_archive();
         let places = self.wait(self.shared.scrub())?;
+        let is_resending = self.wait(self.shared.any_replica_resends())??;
+        let why = "another replica has begun a resend; cancel it, and run the same delete there";
+        self.fail("resend_running", is_resending.into(), why);
         self.change(|job| {
             let handled = job.done + job.failed.values().sum::<u64>();
             if let Some(left @ 1..) = job.matched.checked_sub(handled) {
@@ -198,32 +206,48 @@ impl DeleteWorker {
         let why = "a route that is not in the file has messages, whose keys may not be known; select them with --text";
         self.fail("unknown_keys", has_unknown_keys.into(), why);
         if self.selection.searches_archive() {
-            let topology = self.shared.runtime.topology.current();
-            let (mut found, selection) = (BTreeSet::new(), &self.selection);
-            let counted = self.pass(&selection.filter.archive_query(), true, &mut |original| {
-                let is_selected = selection.selects_archived(&topology.routes, original);
-                if is_selected && selection.follows_matches() && found.len() <= selection::MAX_IDS {
-                    found.insert(original.id);
-                }
-                is_selected
-            })?;
-            self.change(|job| {
-                job.among += counted.looked_at;
-                job.looked_at += counted.looked_at;
-            });
-            selection::check_size(found.len())?;
-            (archived, self.selection.matches) = (counted.erased, found);
+            archived = self.search_archive()?;
         }
         let counts = self.count_entries()?;
-        if let Some((count, _)) = self.selection.filter.content.take_failures() {
-            // The error may quote a payload, and viewers read the notes.
-            self.note(format!(
-                "the expression has failed on {count} messages, which are not selected; `find` with \
-                 the same selection says why"
-            ));
-        }
+        let failures = self.selection.filter.content.take_failures();
+        // The error may quote a payload, and viewers read the notes.
+        let why = "the expression fails on some messages, which stay; `find` with the same selection says \
+                   why. Select them with --text, or leave them out with a topic";
+        self.fail(
+            "expression_failed",
+            failures.map_or(0, |(count, _)| count),
+            why,
+        );
         archived += self.erase_originals(true)?;
         Ok(DeletedCounts { archived, ..counts })
+    }
+
+    /// Counts the matches in the archive. The selection gets their ids, and the gaps of the archive.
+    fn search_archive(&mut self) -> Result<u64, ControlError> {
+        let unreadable = |error: io::Error| ControlError::Archive(error.to_string());
+        let (shared, query) = (self.shared.clone(), self.selection.filter.archive_query());
+        let (archive, topology) = (
+            shared.runtime.trail.archive(),
+            shared.runtime.topology.current(),
+        );
+        let (begins, mut gaps) = archive.coverage(&query).map_err(unreadable)?;
+        let (mut scan, mut count) = (archive.scan(&query).map_err(unreadable)?, 0);
+        while let Some(block) = scan.next_block().map_err(unreadable)? {
+            self.wait(std::future::ready(()))?;
+            self.change(|job| {
+                job.among += block.count;
+                job.looked_at += block.count;
+            });
+            gaps.extend(block.gap);
+            for (_, original) in block.messages {
+                if self.selection.selects_archived(&topology.routes, &original) {
+                    count += 1;
+                    self.selection.add_match(original.id)?;
+                }
+            }
+        }
+        self.selection.set_coverage(begins, &gaps);
+        Ok(count)
     }
 
     /// A redriven message knows only its previous id. A search knows all.

@@ -15,7 +15,7 @@ pub struct MessageQuery {
     pub topic: Option<String>,
     /// A text that the topic at the source or at the destination contains.
     pub contains: Option<String>,
-    /// A text that the payload, a header or the topic contains; ASCII letters match in both cases.
+    /// A text that the payload, a header or the topic contains, in capital or small letters.
     /// This searches the archive, the queues and the dead letters.
     #[param(example = "4711")]
     pub text: Option<String>,

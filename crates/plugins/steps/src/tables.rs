@@ -241,7 +241,12 @@ impl TableBuilder {
             .from_reader(text.as_bytes());
         let columns = reader.headers().map_err(malformed)?.clone();
         let Some(key_column) = columns.iter().position(|name| name == key) else {
-            let message = format_args!("none of the {} columns has this name", columns.len());
+            let message = match columns.len() {
+                0 => "the file is empty".to_owned(),
+                1 => "the file has one column, with another name; does it need a `delimiter`?"
+                    .to_owned(),
+                count => format!("none of the {count} columns has this name"),
+            };
             let remedy = "the first line of the file has to name the columns; if they are not separated by commas, set `delimiter`";
             return Err(InvalidStep::new(message, remedy).in_field("key"));
         };
@@ -322,7 +327,9 @@ impl TableBuilder {
                     .filter(|it| it.key_start <= row.key_start)
                     .count()
             });
-            let message = format_args!("the rows {first} and {second} have the same key");
+            let message = format_args!(
+                "the rows {first} and {second} have the same key; a line with the names of the columns is no row"
+            );
             return Err(invalid(message, "remove one of them"));
         }
         rows.shrink_to_fit();

@@ -297,7 +297,7 @@ impl BindingFacts<'_> {
     fn failing_step(&self) -> Option<Symptom> {
         let failures = self.lane.activity.step_failures.as_ref();
         let failures = failures.filter(|it| self.lasts(it))?;
-        let summary = format!("a step fails on all messages of {BINDINGS}");
+        let summary = format!("a step fails on each new message of {BINDINGS}");
         let symptom = Symptom::new(Type::StepFailing, summary);
         Some(symptom.because(failures).since(failures.since))
     }

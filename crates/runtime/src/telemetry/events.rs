@@ -122,6 +122,13 @@ struct PublishedState {
 // === impl EventHub ===
 
 impl EventHub {
+    /// Whether `session` is a source of events.
+    pub fn is_source(&self, session: &Name) -> bool {
+        self.sources()
+            .iter()
+            .any(|source| source.session() == session)
+    }
+
     /// Opens a source.
     pub fn open(&self, settings: EventSettings, clock: Arc<dyn Clock>) -> Arc<EventSource> {
         let (bridge, replica) = (settings.bridge.clone(), settings.replica.clone());

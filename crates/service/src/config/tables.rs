@@ -43,7 +43,9 @@ pub(super) fn read(section: &Cursor<'_>, budget: MemoryBudget) -> LoadedTables {
         }
         let table = Table::read(&settings, left).map_err(|error| {
             let field = section.at(error.field.unwrap_or("file"));
-            field.error(error.message, &error.remedy);
+            // The place in the configuration does not name the file.
+            let name = settings.file.0.file_name().unwrap_or_default().display();
+            field.error(format!("{name}: {}", error.message), &error.remedy);
         });
         table
             .inspect(|table| left = left.saturating_sub(table.bytes()))

@@ -8,7 +8,7 @@ use bridge_core::Timestamp;
 use tracing::warn;
 
 use crate::block::BlockContent;
-use crate::block::messages::ArchivedMessage;
+use crate::block::messages::{ArchivedMessage, MessageBlock};
 use crate::gap::{GapCause, TrailGap};
 use crate::query::TrailPosition;
 use crate::search::position;
@@ -40,6 +40,8 @@ pub struct ArchiveBlock {
     pub count: u64,
     /// Messages that are missing here.
     pub gap: Option<TrailGap>,
+    /// The first and the last arrival in the block, if an operator has erased some of its messages.
+    pub erased: Option<(Timestamp, Timestamp)>,
     /// The position at which a scan continues after this block.
     pub end: TrailPosition,
 }
@@ -246,6 +248,7 @@ impl<'a> ArchiveScan<'a> {
         let mut found = ArchiveBlock {
             messages: Vec::new(),
             count: 0,
+            erased: None,
             gap: listed.gap.map(|gap| *gap),
             end: if query.oldest_first {
                 last_of(first)
@@ -296,7 +299,14 @@ impl<'a> ArchiveScan<'a> {
                 found.count = block.summary.records as u64;
                 let overflow = reader.overflow(&block)?;
                 let block = block.with_overflow(&overflow);
-                block.and_then(|it| it.messages(query.text.as_ref())).ok()
+                let read = |block: MessageBlock<'_>| {
+                    let erased = block.erased()?.into_iter().filter(|it| *it).count();
+                    found.count -= erased as u64;
+                    found.erased =
+                        (erased > 0).then_some((block.summary.earliest, block.summary.latest));
+                    block.messages(query.text.as_ref())
+                };
+                block.and_then(read).ok()
             }
             _ => None,
         };

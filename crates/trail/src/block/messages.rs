@@ -254,7 +254,7 @@ impl<'a> MessageBlock<'a> {
     }
 
     /// For each message, whether it is erased.
-    fn erased(&self) -> Result<Vec<bool>, DecodeError> {
+    pub(crate) fn erased(&self) -> Result<Vec<bool>, DecodeError> {
         let (mut erased, mut end) = (vec![false; self.summary.records], 0_usize);
         let mut reader = ByteReader::new(self.erased);
         while reader.rest().first().is_some_and(|length| *length > 0) {

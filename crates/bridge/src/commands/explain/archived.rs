@@ -329,7 +329,13 @@ impl BindingComparison {
             counts.dead_letters += (results.len() - sent) as u64;
         }
         let payload = original.payload_text.as_ref().unwrap_or(&original.payload);
-        let title = || format!("{}  {}  {payload}", original.received, original.topic);
+        let title = || {
+            format!(
+                "{}  {}  {payload}",
+                crate::output::local_times(&original.received.to_string()),
+                original.topic
+            )
+        };
         if has_two_files {
             return self.compare(title, before, after);
         }

@@ -152,7 +152,7 @@ async fn unrouted(views: &Views) {
 async fn failing_step(views: &Views) {
     let line = Line::start(|config| with_admin(config.route("steps: [filter: .on]"))).await;
     line.publish(vec![RawPublish::new("t/a", "{}"); 3]).await;
-    let failing = "a step fails on all messages of all/out";
+    let failing = "a step fails on each new message of all/out";
     views.show(&line.bridge, Type::StepFailing, failing).await;
     line.publish([RawPublish::new("t/a", r#"{"on": true}"#)])
         .await;

@@ -230,6 +230,11 @@ async fn i38_a_resend_sends_whole_windows_and_none_that_a_gap_touches() {
         whole,
         "and not the window before the kill"
     );
+
+    output(&line.installation, "delete --where .v==10 --yes").await;
+    let rest = [&resend[..], &["--where", ".v == 770"]].concat();
+    let said = command(&line.installation, &rest).await;
+    assert_says(&said.all(), &["exit 1", "incomplete_windows 1"]);
 }
 
 #[tokio::test]

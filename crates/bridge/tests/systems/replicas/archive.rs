@@ -123,3 +123,27 @@ async fn another_replica_continues_the_resend_of_one_that_was_killed() {
         again.tally()
     );
 }
+
+#[tokio::test]
+#[ignore = "long suite: it watches the record of a resend for ten seconds"]
+async fn a_delete_is_refused_while_another_replica_resends() {
+    let group = with_archive().await;
+    let arrived = MessageCollector::start(group.destination.port(), "t/#").await;
+    group.publish_numbers(0..200).await;
+    arrived.until(200, TIMEOUT).await;
+    let request = r#"{"confirm": true, "rate": 1}"#;
+    group
+        .ask(1, "POST", "bindings/all/out/resend", request)
+        .await;
+
+    let request = r#"{"confirm": true}"#;
+    let job = group.ask(0, "POST", "messages/delete", request).await;
+    let path = format!("jobs/{}", job["id"].as_str().unwrap());
+    let job = wait_for("the end of the job", TIMEOUT, async || {
+        let job = group.ask(0, "GET", &path, "").await;
+        (job["state"] != "running").then_some(job)
+    });
+    let job = job.await;
+    assert!(job.to_string().contains("cannot run beside"), "{job}");
+    assert_eq!(job["done"], 0, "{job}");
+}

@@ -1,7 +1,7 @@
 //! Counts and deletes the selected entries of the store. A waiting message is dropped by its binding,
 //! so it is counted (I24) and gets a record in the trail (I30).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bridge_core::{BindingKey, ReadFrom, ReadLimit, Seq, StoredEntry, StoredMessage, View};
@@ -11,7 +11,7 @@ use bridge_trail::{DropPolicy, MessageOutcome, TrailRecord};
 use futures_util::future::join_all;
 use tokio::time::{sleep, timeout};
 
-use super::selection::Originals;
+use super::selection::{BlindSpot, Originals};
 use super::{DeleteWorker, DeletedCounts};
 use crate::find::facts_of;
 use crate::moves::DeadLetterAction;
@@ -55,8 +55,8 @@ struct ViewReader<'a> {
 struct SelectedPage {
     entries: Vec<StoredEntry>,
     looked_at: u64,
-    /// How many entries are damaged, so that nobody knows whether they are selected.
-    unknown: u64,
+    /// One for each entry of which the selection cannot say whether it is meant.
+    blind_spots: Vec<BlindSpot>,
 }
 
 /// What one sweep through a binding could not delete yet.
@@ -70,8 +70,12 @@ struct BusyEntries {
 
 impl DeleteWorker {
     pub(super) fn count_entries(&mut self) -> Result<DeletedCounts, ControlError> {
-        let (mut counts, mut unknown) = (DeletedCounts::default(), 0);
-        for key in self.bindings() {
+        let (mut counts, mut blind_spots) = (DeletedCounts::default(), BTreeMap::new());
+        let (bindings, which) = (self.bindings(), &self.selection.filter.which);
+        let is_unknown = bindings.is_empty() && (which.route.is_some() || which.binding.is_some());
+        let why = "there is no such route or binding, and no queue of one; `mqtt-bridge status` lists them";
+        self.fail("binding_not_found", is_unknown.into(), why);
+        for key in bindings {
             self.wait(self.shared.runtime.until_ended(&key))?;
             let usage = self.shared.runtime.store.usage(&key);
             self.change(|job| job.among += usage.waiting() + usage.dead_letters.entries);
@@ -80,7 +84,9 @@ impl DeleteWorker {
                 while let Some(page) = self.next_page(&mut reader)? {
                     self.change(|job| job.looked_at += page.looked_at);
                     self.add_originals(&page.entries, &Originals::default())?;
-                    unknown += page.unknown;
+                    for spot in page.blind_spots {
+                        *blind_spots.entry(spot).or_default() += 1;
+                    }
                     *counts.of(view) += page.entries.len() as u64;
                 }
             }
@@ -89,12 +95,25 @@ impl DeleteWorker {
         let why = "a named entry is gone, or does not match the rest of the selection";
         let missing = named.saturating_sub(counts.total());
         self.fail(EntryOutcome::NotFound.as_str(), missing, why);
-        if unknown > 0 {
-            self.note(super::remains(&format!(
-                "{unknown} damaged entries, which cannot be searched; a restart sets them aside"
-            )));
+        for (spot, count) in blind_spots {
+            self.report_blind_spot(spot, count);
         }
         Ok(counts)
+    }
+
+    fn report_blind_spot(&self, spot: BlindSpot, count: u64) {
+        let remains = |what: &str| self.note(super::remains(&format!("{what} ({count})")));
+        match spot {
+            BlindSpot::Damaged => remains("damaged entries, which cannot be searched; a restart sets them aside"),
+            BlindSpot::OriginalMissing => self.fail(
+                "original_missing",
+                count,
+                "steps have changed some stored messages, and the archive lacks their originals, so nobody \
+                 knows whether those match. Select them by their topic, or by what they contain now",
+            ),
+            BlindSpot::NotArchived => remains("stored messages that steps have changed; only what they contain now was searched"),
+            BlindSpot::MadeByBridge => remains("stored events and results of `aggregate` or `alarm`, which can quote a message; --text finds those"),
+        }
     }
 
     /// `erased` has the originals that are gone already.
@@ -112,7 +131,7 @@ impl DeleteWorker {
             };
             self.still_needed.extend(left.matches);
             if !left.entries.is_empty() {
-                let why = "their destination has not answered yet; run the same delete again later";
+                let why = "their batch is not sent yet, or their destination has not answered; they may still be delivered. Run the same delete again later";
                 self.note(format!("{}: {why}", EntryOutcome::BeingSent.as_str()));
                 let results = left.entries.into_iter();
                 self.report(
@@ -121,7 +140,7 @@ impl DeleteWorker {
                     results.map(|it| (it, EntryOutcome::BeingSent)),
                 );
             }
-            let why = "their source is not acknowledged yet; run the same delete again later";
+            let why = "they are only in memory, because their queue is full or their destination is slow; they may still be delivered. Run the same delete again later";
             self.fail("in_progress", left.in_memory, why);
         }
         Ok(())
@@ -236,8 +255,14 @@ impl DeleteWorker {
             (reader.after, page.looked_at) = (Some(entry.seq), page.looked_at + 1);
             match self.selects(reader.binding, &entry) {
                 Some(true) => page.entries.push(entry),
-                Some(false) => {}
-                None => page.unknown += 1,
+                Some(false) => page
+                    .blind_spots
+                    .extend(entry.message.iter().filter_map(|stored| {
+                        let message = (&**stored, Some(facts_of(&entry)));
+                        self.selection
+                            .blind_spot(&self.shared, reader.binding, message)
+                    })),
+                None => page.blind_spots.push(BlindSpot::Damaged),
             }
         }
         reader.left = reader.left.saturating_sub(page.looked_at);

@@ -2,17 +2,18 @@
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::ops::Range;
 use std::time::Duration;
 
 use bridge_core::{BindingKey, Message, MessageId, StoredMessage, Timestamp, View};
-use bridge_runtime::RouteSpec;
-use bridge_trail::{ArchiveQuery, ArchivedMessage};
+use bridge_runtime::{ArchivePolicy, RouteSpec};
+use bridge_trail::{ArchiveQuery, ArchivedMessage, GapCause, TrailGap};
 
 use crate::find::{EntryFacts, selects_original};
 use crate::{ControlError, ControlShared, MessageFilter, MessageState};
 
 /// The most ids that a job keeps in each of its sets, at about 30 bytes each.
-pub(super) const MAX_IDS: usize = 500_000;
+const MAX_IDS: usize = 500_000;
 
 #[derive(Debug)]
 pub(super) struct DeleteSelection {
@@ -21,6 +22,23 @@ pub(super) struct DeleteSelection {
     pub(super) uses_archive: bool,
     /// The archived messages that the filter selects, if [`Self::follows_matches`].
     pub(super) matches: BTreeSet<MessageId>,
+    /// The filter without the parts that look at a payload; `None` if it has no such parts.
+    without_content: Option<MessageFilter>,
+    /// The periods whose messages the archive may lack.
+    gaps: Vec<Range<Timestamp>>,
+}
+
+/// Why the selection cannot say whether an entry is about the selected messages.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum BlindSpot {
+    /// The entry cannot be read.
+    Damaged,
+    /// Steps have changed it, and the archive has a gap where its original was.
+    OriginalMissing,
+    /// Steps have changed it, and its route has no archive that the job reads.
+    NotArchived,
+    /// It is an event, or a result of `aggregate` or `alarm`. It has no original, but may quote a message.
+    MadeByBridge,
 }
 
 /// Names the archived message behind a stored one.
@@ -38,17 +56,79 @@ pub(super) struct Originals(BTreeSet<Original>);
 // === impl DeleteSelection ===
 
 impl DeleteSelection {
-    pub(super) const fn new(filter: MessageFilter, uses_archive: bool) -> Self {
+    pub(super) fn new(filter: MessageFilter, uses_archive: bool) -> Self {
+        let mut rest = filter.clone();
+        let has_digest = rest.which.digest.take().is_some();
+        let has_content = !std::mem::take(&mut rest.content).is_empty();
         Self {
             filter,
             uses_archive,
             matches: BTreeSet::new(),
+            without_content: (has_digest || has_content).then_some(rest),
+            gaps: Vec::new(),
         }
+    }
+
+    pub(super) fn add_match(&mut self, id: MessageId) -> Result<(), ControlError> {
+        self.matches.extend(self.follows_matches().then_some(id));
+        check_size(self.matches.len())
+    }
+
+    /// Remembers when the archive begins, and which gaps it has.
+    pub(super) fn set_coverage(&mut self, begins: Option<Timestamp>, gaps: &[TrailGap]) {
+        let never = Timestamp::from_millis(u64::MAX);
+        let gaps = gaps
+            .iter()
+            .filter(|gap| !matches!(gap.cause, GapCause::Retention | GapCause::BeforeBeginning));
+        let gaps = gaps.map(|gap| gap.from..gap.to.unwrap_or(never));
+        self.gaps = gaps
+            .chain([Timestamp::default()..begins.unwrap_or(never)])
+            .collect();
+    }
+
+    /// Why an entry that is not selected may still be about the selected messages.
+    pub(super) fn blind_spot(
+        &self,
+        shared: &ControlShared,
+        binding: &BindingKey,
+        (stored, entry): (&StoredMessage, Option<EntryFacts<'_>>),
+    ) -> Option<BlindSpot> {
+        if !self.follows_matches() || !self.selects_everywhere() {
+            return None;
+        }
+        let is_event = || shared.runtime.status.events().is_source(&stored.session);
+        if stored.emitted_by().is_some() || is_event() {
+            return Some(BlindSpot::MadeByBridge);
+        }
+        let arrived = stored.original_id()?.created_at();
+        let topology = shared.runtime.topology.current();
+        let route = topology.routes.iter().find(|it| it.name == binding.route);
+        let is_archived =
+            self.uses_archive && route.is_none_or(|it| it.archive != ArchivePolicy::Off);
+        let spot = match is_archived {
+            true if self.gaps.iter().any(|gap| gap.contains(&arrived)) => {
+                BlindSpot::OriginalMissing
+            }
+            true => return None,
+            false => BlindSpot::NotArchived,
+        };
+        (shared.matches(
+            self.without_content.as_ref()?,
+            binding,
+            (stored, entry),
+            None,
+        ))
+        .then_some(spot)
     }
 
     /// Whether the filter itself selects archived messages. The archive knows no bindings and no
     /// states, so a filter with these would select too much there.
     pub(super) fn searches_archive(&self) -> bool {
+        self.uses_archive && self.selects_everywhere()
+    }
+
+    /// Whether the filter names no place and no state.
+    fn selects_everywhere(&self) -> bool {
         // Each further field of the filter needs a decision here, and in `needs_no_message`.
         let MessageFilter {
             which,
@@ -57,8 +137,7 @@ impl DeleteSelection {
             entries: _,
             content: _,
         } = &self.filter;
-        self.uses_archive
-            && which.route.is_none()
+        which.route.is_none()
             && which.binding.is_none()
             && state.is_none()
             && !self.filter.names_entries()
@@ -112,21 +191,21 @@ impl DeleteSelection {
 
     /// The match in the archive that `stored` is, or was made from.
     pub(super) fn match_behind(&self, stored: &StoredMessage) -> Option<MessageId> {
-        Original::id_of(stored).filter(|id| self.matches.contains(id))
+        Original::id_of(stored).filter(|id| self.selects_id(*id))
+    }
+
+    /// Whether the filter selects the archived message with this id.
+    fn selects_id(&self, id: MessageId) -> bool {
+        if self.follows_matches() {
+            return self.matches.contains(&id);
+        }
+        self.searches_archive()
+            && (self.filter.which).matches_message(id, id.created_at(), [None; 2])
     }
 
     /// The original of a selected entry, unless the filter is known to select it too.
     pub(super) fn further_original(&self, stored: &StoredMessage) -> Option<Original> {
-        let original = self.uses_archive.then(|| Original::of(stored))?;
-        let is_selected = match original {
-            Original::Id(id) if self.follows_matches() => self.matches.contains(&id),
-            Original::Id(id) => {
-                self.searches_archive()
-                    && (self.filter.which).matches_message(id, id.created_at(), [None; 2])
-            }
-            Original::Unchanged(..) => false,
-        };
-        (!is_selected).then_some(original)
+        (self.uses_archive && self.match_behind(stored).is_none()).then(|| Original::of(stored))
     }
 }
 
@@ -183,7 +262,7 @@ impl Originals {
     }
 }
 
-pub(super) const fn check_size(ids: usize) -> Result<(), ControlError> {
+const fn check_size(ids: usize) -> Result<(), ControlError> {
     if ids > MAX_IDS {
         return Err(ControlError::TooManyToDelete(MAX_IDS));
     }

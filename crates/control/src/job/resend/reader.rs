@@ -194,6 +194,9 @@ impl OriginalReader {
             let new_trial = || (route.clone(), shared.runtime.resend_trial(route, binding));
             let (_, trial) = trial.get_or_insert_with(new_trial);
             gaps.drain(..).for_each(|gap| trial.add_gap(&gap));
+            if let Some(period) = block.erased.filter(|_| is_durable) {
+                trial.add_erased(period);
+            }
             for (position, original) in block.messages {
                 let is_selected = self.selects(route, &original, is_durable);
                 if is_selected || (is_durable && takes(route, &original)) {

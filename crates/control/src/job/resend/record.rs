@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::reader::FAILURES;
 use crate::job::{JobId, JobOutcomes, JobState, JobStatus};
-use crate::{Control, ControlError};
+use crate::{Control, ControlError, ControlShared};
 
 /// The name of the document: a JSON object with the record of each job, by its id.
 const DOCUMENT: &str = "resends";
@@ -117,19 +117,7 @@ impl Control {
     /// Returns [`ControlError::Stopping`] if the bridge is stopping, or [`ControlError::Store`] if
     /// the record cannot be read.
     pub async fn interrupted_resends(&self) -> Result<Vec<InterruptedResend>, ControlError> {
-        let Some(recorder) = self.running()?.runtime.recorder().cloned() else {
-            return Ok(Vec::new());
-        };
-        let load = async || {
-            let text = within_timeout(recorder.state().load(DOCUMENT)).await?;
-            Ok::<_, StoreError>(parse(text.as_deref()))
-        };
-        let mut records = load().await?;
-        if recorder.is_shared() && !records.is_empty() {
-            sleep(ABANDONED_AFTER).await;
-            let later = load().await?;
-            records.retain(|id, record| later.get(id) == Some(record));
-        }
+        let (records, _) = self.running()?.resend_records().await?;
         let (shared, jobs) = (self.running()?, self.jobs()?);
         let interrupted = records.into_iter().filter_map(|(id, record)| {
             let (id, queue) = (id.parse().ok()?, record.queue()?);
@@ -139,6 +127,36 @@ impl Control {
             (!is_known && shared.sends_here(&queue)).then_some(InterruptedResend { id, record })
         });
         Ok(interrupted.collect())
+    }
+}
+
+// === impl ControlShared ===
+
+impl ControlShared {
+    /// Whether any replica is running a resend. This may take ten seconds.
+    pub(in crate::job) async fn any_replica_resends(&self) -> Result<bool, StoreError> {
+        let (_, running) = self.resend_records().await?;
+        Ok(running > 0)
+    }
+
+    /// The records that no replica changes, and the number of the others.
+    async fn resend_records(&self) -> Result<(Records, usize), StoreError> {
+        let Some(recorder) = self.runtime.recorder().cloned() else {
+            return Ok(Default::default());
+        };
+        let load = async || {
+            let text = within_timeout(recorder.state().load(DOCUMENT)).await?;
+            Ok::<_, StoreError>(parse(text.as_deref()))
+        };
+        let mut records = load().await?;
+        if !recorder.is_shared() || records.is_empty() {
+            return Ok((records, 0));
+        }
+        sleep(ABANDONED_AFTER).await;
+        let later = load().await?;
+        records.retain(|id, record| later.get(id) == Some(record));
+        let running = later.len() - records.len();
+        Ok((records, running))
     }
 }
 

@@ -62,6 +62,12 @@ impl ResendTrial {
         self.gaps.push((gap.from, to));
     }
 
+    /// Says that an operator has erased messages that arrived in this period, including both of its ends.
+    pub fn add_erased(&mut self, (first, last): (Timestamp, Timestamp)) {
+        self.gaps
+            .push((first, last.after(Duration::from_millis(1))));
+    }
+
     /// How many selected windows a gap has touched since the last call.
     pub fn take_withheld(&mut self) -> u64 {
         std::mem::take(&mut self.withheld)
