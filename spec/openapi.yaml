@@ -335,7 +335,7 @@ paths:
       - name: text
         in: query
         description: |-
-          A text that the payload, a header or the topic contains; ASCII letters match in both cases.
+          A text that the payload, a header or the topic contains, in capital or small letters.
           This searches the archive, the queues and the dead letters.
         required: false
         schema:
@@ -352,9 +352,9 @@ paths:
         example: .order == 4711
       - name: id
         in: query
-        description: >-
-          The id of the message. This also finds the messages that steps, a redrive or a
-          resend have made from it.
+        description: |-
+          The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+          or a resend have made from it.
         required: false
         schema:
           type: string
@@ -522,7 +522,7 @@ paths:
       - name: text
         in: query
         description: |-
-          A text that the payload, a header or the topic contains; ASCII letters match in both cases.
+          A text that the payload, a header or the topic contains, in capital or small letters.
           This searches the archive, the queues and the dead letters.
         required: false
         schema:
@@ -539,9 +539,9 @@ paths:
         example: .order == 4711
       - name: id
         in: query
-        description: >-
-          The id of the message. This also finds the messages that steps, a redrive or a
-          resend have made from it.
+        description: |-
+          The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+          or a resend have made from it.
         required: false
         schema:
           type: string
@@ -653,7 +653,7 @@ paths:
       - name: text
         in: query
         description: |-
-          A text that the payload, a header or the topic contains; ASCII letters match in both cases.
+          A text that the payload, a header or the topic contains, in capital or small letters.
           This searches the archive, the queues and the dead letters.
         required: false
         schema:
@@ -670,9 +670,9 @@ paths:
         example: .order == 4711
       - name: id
         in: query
-        description: >-
-          The id of the message. This also finds the messages that steps, a redrive or a
-          resend have made from it.
+        description: |-
+          The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+          or a resend have made from it.
         required: false
         schema:
           type: string
@@ -873,7 +873,7 @@ paths:
       - name: text
         in: query
         description: |-
-          A text that the payload, a header or the topic contains; ASCII letters match in both cases.
+          A text that the payload, a header or the topic contains, in capital or small letters.
           This searches the archive, the queues and the dead letters.
         required: false
         schema:
@@ -890,9 +890,9 @@ paths:
         example: .order == 4711
       - name: id
         in: query
-        description: >-
-          The id of the message. This also finds the messages that steps, a redrive or a
-          resend have made from it.
+        description: |-
+          The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+          or a resend have made from it.
         required: false
         schema:
           type: string
@@ -1182,7 +1182,7 @@ paths:
       - name: text
         in: query
         description: |-
-          A text that the payload, a header or the topic contains; ASCII letters match in both cases.
+          A text that the payload, a header or the topic contains, in capital or small letters.
           This searches the archive, the queues and the dead letters.
         required: false
         schema:
@@ -1199,9 +1199,9 @@ paths:
         example: .order == 4711
       - name: id
         in: query
-        description: >-
-          The id of the message. This also finds the messages that steps, a redrive or a
-          resend have made from it.
+        description: |-
+          The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+          or a resend have made from it.
         required: false
         schema:
           type: string
@@ -2403,6 +2403,13 @@ components:
       - total
       - total_is_exact
       properties:
+        expression_failures:
+          type:
+          - integer
+          - "null"
+          format: int64
+          description: On how many dead letters `where` has failed. They do not count as matches.
+          minimum: 0
         total:
           type: integer
           format: int64
@@ -3654,8 +3661,9 @@ components:
     MessageQuery:
       type: object
       description: |-
-        Selects messages, in every call. Each field narrows the selection. For dead letters, topics are those
-        at the source, payloads are those after the steps, and times say when they were given up.
+        Selects messages, in every call. Each field narrows the selection. In a selection of dead letters, times
+        say when they were given up. Calls below `/dead-letters` look at the payloads after the steps. Only a
+        search also knows the topics at the destinations.
       properties:
         binding:
           type:
@@ -3683,9 +3691,9 @@ components:
           type:
           - string
           - "null"
-          description: >-
-            The id of the message. This also finds the messages that steps, a redrive or a
-            resend have made from it.
+          description: |-
+            The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+            or a resend have made from it.
         key:
           type:
           - string
@@ -3725,7 +3733,7 @@ components:
           - string
           - "null"
           description: |-
-            A text that the payload, a header or the topic contains; ASCII letters match in both cases.
+            A text that the payload, a header or the topic contains, in capital or small letters.
             This searches the archive, the queues and the dead letters.
         topic:
           type:
@@ -4549,6 +4557,15 @@ components:
             An empty selection resends everything that the route takes. It needs `true`
             here.
           default: false
+        counted_at:
+          type:
+          - string
+          - "null"
+          format: date-time
+          description: |-
+            The `started` of a dry run with the same selection. The job then leaves out each message that has
+            arrived or has reached its state since, so it sends no more than was counted.
+          default: null
         dead_letter_ids:
           type:
           - array
