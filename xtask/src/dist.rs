@@ -268,7 +268,8 @@ fn archive(build: &Build, documents: &Documents, licences: &str, name: &str) -> 
         files.file(document, read(&root().join(document))?)?;
     }
     files.file("LICENSE", licences)?;
-    // The README links to both.
+    // The README links to these.
+    files.copy(&root().join("docs/adr"), "docs/adr")?;
     files.copy(&root().join("docs/src"), "docs/src")?;
     files.copy(&root().join("config"), "config")?;
     for (page, text) in &documents.manual {

@@ -23,13 +23,16 @@ impl TextSearch {
         let words = text.split_inclusive(|it: char| !it.is_alphanumeric());
         let capitalized = words.flat_map(|word| {
             let mut letters = word.chars();
-            let first = letters.next().into_iter().flat_map(char::to_uppercase);
-            first.chain(letters.flat_map(char::to_lowercase))
+            letters
+                .next()
+                .map(capital)
+                .into_iter()
+                .chain(letters.map(small))
         });
         let cases = [
             text.to_owned(),
-            text.to_lowercase(),
-            text.to_uppercase(),
+            text.chars().map(small).collect(),
+            text.chars().map(capital).collect(),
             capitalized.collect(),
         ];
         let escaped = |text: String| [in_json(&text, false), in_json(&text, true), text];
@@ -74,6 +77,22 @@ impl TextSearch {
     }
 }
 
+fn capital(letter: char) -> char {
+    other_case(letter, letter.to_uppercase())
+}
+
+fn small(letter: char) -> char {
+    other_case(letter, letter.to_lowercase())
+}
+
+/// A letter stays as it is if its other case has ASCII letters. Otherwise `Groß` would find `gross`.
+fn other_case(letter: char, mut other: impl Iterator<Item = char>) -> char {
+    match (other.next(), other.next()) {
+        (Some(other), None) if !other.is_ascii() => other,
+        _ => letter,
+    }
+}
+
 /// `text` as it is inside a string of JSON. Many programs write only ASCII, such as Python by default.
 fn in_json(text: &str, only_ascii: bool) -> String {
     let mut escaped = String::new();
@@ -105,6 +124,7 @@ mod tests {
         ] {
             assert!(TextSearch::new(text).is_in(payload.as_bytes()), "{text}");
         }
+        assert!(!TextSearch::new("Groß").is_in(b"gross"));
     }
 
     #[test]

@@ -12,6 +12,7 @@ use crate::args::selection::{RemovedArgs, SelectionArgs};
 use crate::args::{HEADING, RemoteArgs};
 use crate::client::{AdminClient, as_usage, local, remote};
 use crate::exit::{self, UsageError};
+use crate::output;
 
 /// The arguments of `mqtt-bridge delete`.
 #[derive(Debug, Args)]
@@ -65,6 +66,9 @@ pub(super) fn run(args: &DeleteArgs) -> anyhow::Result<ExitCode> {
         }
         let job = client.call(call).await.map_err(as_usage)?;
         let job = jobs::follow_to_end(client, job, args.remote.json).await?;
+        if request.filter.topic.is_some() && job.as_ref().is_some_and(|it| it.matched == 0) {
+            output::eprint("nothing has matched; the topic has to be the one at the source\n")?;
+        }
         if !client.is_local() {
             mention_other_replica(client).await?;
         }

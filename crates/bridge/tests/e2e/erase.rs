@@ -396,3 +396,22 @@ async fn a_delete_names_the_waiting_alarms_that_may_quote_the_customer() {
     let by_text = format!("--text {} --yes", name(ERASED));
     assert_eq!(delete(&line, &by_text).await["waiting"], 1);
 }
+
+#[tokio::test]
+async fn a_time_does_not_delete_the_result_of_a_window_that_has_ended_later() {
+    let line = shop("time: .t, aggregate: { every: 1m, value: .v }").await;
+    output(&line.installation, "bindings pause all/out").await;
+    let start = SystemClock::new().wall().as_millis() / 60_000 * 60 - 600;
+    let reading =
+        |after| RawPublish::new("orders", json!({ "t": start + after, "v": 1 }).to_string());
+    line.publish([reading(0)]).await;
+    let first = wait_for("the first reading", TIMEOUT, async || {
+        let found = command(&line.installation, &["find", "--where", ".v==1"]).await;
+        (found.code == 0).then(|| SystemClock::new().wall())
+    });
+    let until = first.await;
+    line.publish([reading(1), reading(60)]).await;
+    line.queued(1).await;
+    let deleted = delete(&line, &format!("--until {until} --yes")).await;
+    assert_eq!(deleted, counts(0, 0, 1));
+}

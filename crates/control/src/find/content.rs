@@ -88,6 +88,11 @@ impl ContentFilter {
         }
     }
 
+    /// The same filter, whose failures do not count for this one.
+    pub(crate) fn with_own_failures(&self) -> Self {
+        Self::new(self.text.clone(), self.condition.clone())
+    }
+
     /// Whether the filter selects all messages.
     pub const fn is_empty(&self) -> bool {
         self.text.is_none() && self.condition.is_none()

@@ -14,7 +14,6 @@ mod entries;
 mod selection;
 
 use std::collections::BTreeSet;
-use std::io;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
@@ -24,7 +23,7 @@ use tokio::runtime::Handle;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
-use self::selection::{DeleteSelection, Originals};
+use self::selection::{DeleteSelection, Originals, Undecided};
 use super::{JobId, JobObserver, JobState, JobStatus, JobTask};
 use crate::{Control, ControlError, ControlShared, MessageFilter};
 
@@ -222,32 +221,56 @@ impl DeleteWorker {
         Ok(DeletedCounts { archived, ..counts })
     }
 
-    /// Counts the matches in the archive. The selection gets their ids, and the gaps of the archive.
+    /// Counts the matches in the archive, and gives their ids to the selection.
     fn search_archive(&mut self) -> Result<u64, ControlError> {
-        let unreadable = |error: io::Error| ControlError::Archive(error.to_string());
-        let (shared, query) = (self.shared.clone(), self.selection.filter.archive_query());
-        let (archive, topology) = (
-            shared.runtime.trail.archive(),
-            shared.runtime.topology.current(),
-        );
-        let (begins, mut gaps) = archive.coverage(&query).map_err(unreadable)?;
-        let (mut scan, mut count) = (archive.scan(&query).map_err(unreadable)?, 0);
-        while let Some(block) = scan.next_block().map_err(unreadable)? {
-            self.wait(std::future::ready(()))?;
-            self.change(|job| {
-                job.among += block.count;
-                job.looked_at += block.count;
-            });
-            gaps.extend(block.gap);
-            for (_, original) in block.messages {
-                if self.selection.selects_archived(&topology.routes, &original) {
-                    count += 1;
-                    self.selection.add_match(original.id)?;
-                }
+        let topology = self.shared.runtime.topology.current();
+        let (mut found, selection) = (BTreeSet::new(), &self.selection);
+        let counted = self.pass(&selection.filter.archive_query(), true, &mut |original| {
+            let is_selected = selection.selects_archived(&topology.routes, original);
+            if is_selected && selection.follows_matches() && found.len() <= selection::MAX_IDS {
+                found.insert(original.id);
             }
+            is_selected
+        })?;
+        self.change(|job| {
+            job.among += counted.looked_at;
+            job.looked_at += counted.looked_at;
+        });
+        selection::check_size(found.len())?;
+        self.selection.matches = found;
+        Ok(counted.erased)
+    }
+
+    /// Reports those of these originals that the archive lacks.
+    fn require_archived(&self, mut originals: Originals) -> Result<(), ControlError> {
+        if let Some(period) = originals.period() {
+            self.pass(&period, true, &mut |it| {
+                originals.remove(it.id);
+                false
+            })?;
         }
-        self.selection.set_coverage(begins, &gaps);
-        Ok(count)
+        let why = "steps have changed some stored messages, and the archive lacks their originals, so the \
+                   selection may miss them. Select them by their topic, or by what they contain now. Each \
+                   delete by content says this until they have left";
+        self.fail("original_missing", originals.count() as u64, why);
+        Ok(())
+    }
+
+    /// Names what a count has left open.
+    fn name_undecided(&self, undecided: Undecided, count: u64) {
+        let what = match undecided {
+            Undecided::Damaged => {
+                "damaged entries, which cannot be searched; a restart sets them aside"
+            }
+            Undecided::UnlessArchived(_) | Undecided::NotArchived => {
+                "stored messages that steps have changed; only what they contain now was searched"
+            }
+            Undecided::MadeByBridge => {
+                "stored events and results of `aggregate` or `alarm`, which can quote a message; \
+                 --text finds those"
+            }
+        };
+        self.note(remains(&format!("{what} ({count})")));
     }
 
     /// A redriven message knows only its previous id. A search knows all.

@@ -30,7 +30,7 @@ pub(super) async fn require_applied_file(app: &AppState) -> Result<(), Problem> 
     if app.bridge.has_unapplied_file().await {
         let detail = "the configuration file differs from what runs, or a table does, so the messages would \
                       get the old steps and addresses; nothing was sent. Run `mqtt-bridge reload`, which \
-                      applies the edit or says why it cannot; or undo the edit";
+                      applies the edit or says why it cannot";
         return Err(Problem::new(ProblemKind::FileNotApplied, detail));
     }
     Ok(())

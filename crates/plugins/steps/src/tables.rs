@@ -251,8 +251,8 @@ impl TableBuilder {
             return Err(InvalidStep::new(message, remedy).in_field("key"));
         };
         let names: Vec<_> = columns.iter().map(|it| it.to_owned().into()).collect();
-        let named = columns.iter().filter(|it| !it.is_empty());
-        if named.clone().collect::<BTreeSet<_>>().len() < named.count() {
+        let filled = columns.iter().filter(|it| !it.is_empty());
+        if filled.clone().collect::<BTreeSet<_>>().len() < filled.count() {
             return Err(invalid("two columns have the same name", "rename one"));
         }
         let mut record = csv::StringRecord::new();

@@ -14,22 +14,31 @@ const MARKER: &str = "<!-- copy of ";
 const DECISIONS: &str = "# Decisions
 
 Each decision is a file in the folder `docs/adr` of the repository, and says why the bridge is built as it is.
+";
+const IN_FORCE: &str = "
+## In force
 
-| decision | superseded |
-|---|---|
+If a later decision has replaced a part of one, read both.
+";
+const SUPERSEDED: &str = "
+## Superseded
+
+These no longer describe the bridge. They stay because they have measurements and reasons that later decisions rely on.
 ";
 
 /// Each page as it should be.
 pub(super) fn pages() -> Result<Vec<(PathBuf, String)>> {
     let page = |path: PathBuf| {
         let text = if path.ends_with("decisions.md") {
-            decisions()?
+            decisions(false)?
         } else {
             with_copies(&read(&path)?).with_context(|| format!("in {}", path.display()))?
         };
         Ok((path, text))
     };
-    markdown_files("docs/src")?.into_iter().map(page).collect()
+    let index = Ok((root().join("docs/README.md"), decisions(true)?));
+    let book = markdown_files("docs/src")?.into_iter().map(page);
+    book.chain([index]).collect()
 }
 
 fn with_copies(page: &str) -> Result<String> {
@@ -51,21 +60,35 @@ fn split(part: &str) -> Option<(&str, &str, &str)> {
     fence.starts_with("```").then_some((path, fence, rest))
 }
 
-/// The list of the decisions, from the title and the line `Superseded …` of each.
-fn decisions() -> Result<String> {
-    let mut page = DECISIONS.to_owned();
+/// The list of the decisions, from the title and the line `Superseded …` of each. The built book does not
+/// have their files, so only the list beside it `has_links`.
+fn decisions(has_links: bool) -> Result<String> {
+    let header = "\n| decision | superseded |\n|---|---|\n";
+    let [mut in_force, mut replaced] = [IN_FORCE, SUPERSEDED].map(|it| format!("{it}{header}"));
     for path in markdown_files("docs/adr")? {
         let text = read(&path)?;
         let line = |start| text.lines().find_map(|line| line.strip_prefix(start));
         let title = line("# ").with_context(|| format!("{} has no title", path.display()))?;
         let superseded = line("**Superseded ").and_then(|rest| rest.split("**").next());
-        writeln!(
-            page,
-            "| {title} | {} |",
-            superseded.unwrap_or_default().trim_end_matches('.')
-        )?;
+        let superseded = superseded.unwrap_or_default().trim_end_matches('.');
+        let table = if superseded.starts_with("by") {
+            &mut replaced
+        } else {
+            &mut in_force
+        };
+        let file = path.file_name().unwrap_or_default().display();
+        if has_links {
+            writeln!(table, "| [{title}](adr/{file}) | {superseded} |")?;
+        } else {
+            writeln!(table, "| {title} | {superseded} |")?;
+        }
     }
-    Ok(page)
+    let index = if has_links {
+        "[The book](src/SUMMARY.md) is in the folder `src`."
+    } else {
+        "`docs/README.md` has this list with links."
+    };
+    Ok(format!("{DECISIONS}{index}\n{in_force}{replaced}"))
 }
 
 fn markdown_files(folder: &str) -> Result<Vec<PathBuf>> {

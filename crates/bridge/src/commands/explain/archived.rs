@@ -332,7 +332,7 @@ impl BindingComparison {
         let title = || {
             format!(
                 "{}  {}  {payload}",
-                crate::output::local_times(&original.received.to_string()),
+                crate::output::local_times(&original.received),
                 original.topic
             )
         };

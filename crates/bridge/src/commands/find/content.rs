@@ -173,6 +173,9 @@ fn report(
             message.topic,
             message.id
         ));
+        if args.payload {
+            text.line("  its original was not found in the archive");
+        }
         text.line(outcome(message));
     }
     if !found {

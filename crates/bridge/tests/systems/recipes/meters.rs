@@ -1,9 +1,11 @@
 //! Windows and alarms in PostgreSQL, compared with SQL over what was published (I38).
 
+use std::ops::Range;
 use std::time::UNIX_EPOCH;
 
 use bridge_testkit::{Mosquitto, Postgres, RawClient, RawPublish, wait_for};
 
+use super::tables::until_status;
 use super::{PLANT, PROGRAM, Recipe, TIMEOUT, block, command, publish, publish_as_in, read};
 
 async fn database(tables: &str) -> Postgres {
@@ -123,48 +125,89 @@ const COMPARISONS: [[&str; 2]; 3] = [
     ],
 ];
 
-/// Each meter sends nine readings, 15 s apart; those of the meters with odd numbers change places. The bridge
-/// ends 20 times while it reads them. The variable `METERS` sets their number.
-async fn count_while_ending(kills: bool) -> (Recipe, Postgres, Mosquitto) {
-    const ROUNDS: u64 = 9;
-    const ENDS: u64 = 20;
-    let meters = crate::replicas::group::asked("METERS").unwrap_or(10_000);
-    let first = UNIX_EPOCH.elapsed().unwrap().as_secs() / 60 * 60 - 600;
-    let tables = format!(
-        "CREATE TABLE sums (meter int, start timestamptz, min numeric, max numeric, sum numeric, count int, \
+const ROUNDS: u64 = 9;
+
+/// Meters with their broker and their database. Each one sends nine readings, 15 s apart; those of the meters with
+/// odd numbers change places. The variable `METERS` sets their number.
+struct Plant {
+    broker: Mosquitto,
+    database: Postgres,
+    meters: u64,
+    /// The time of the first round, in seconds.
+    first: u64,
+}
+
+impl Plant {
+    async fn start() -> Self {
+        let meters = crate::replicas::group::asked("METERS").unwrap_or(10_000);
+        let first = UNIX_EPOCH.elapsed().unwrap().as_secs() / 60 * 60 - 600;
+        let tables = format!(
+            "CREATE TABLE sums (meter int, start timestamptz, min numeric, max numeric, sum numeric, count int, \
             last numeric, computed timestamptz, PRIMARY KEY (meter, start)); \
          CREATE TABLE increases (meter int, start timestamptz, increase numeric, computed timestamptz, PRIMARY KEY (meter, start)); \
          CREATE TABLE alarms (id uuid PRIMARY KEY, meter int, time timestamptz, state text); \
          CREATE TABLE published AS SELECT meter, to_timestamp({first} + 15 * round) AS time, \
             (meter * 7919 + round * round * 13337) % 100000 / 1000.0 AS value \
             FROM generate_series(0, {meters} - 1) meter, generate_series(0, {ROUNDS} - 1) round"
-    );
-    let plant = Mosquitto::builder()
-        .max_queued_messages(1_000_000)
-        .terse()
-        .start();
-    let (plant, database) = tokio::join!(plant, database(&tables));
-    let ports = [(PLANT, plant.port()), ("localhost:5432", database.port())];
-    let mut recipe = Recipe::of_text(METERS.to_owned(), &ports).await;
-    let reading = |number: u64| {
-        let (meter, turn) = (number % meters, number / meters);
-        let round = if meter % 2 == 0 {
-            turn
-        } else {
-            [0, 2, 1, 4, 5, 3, 8, 6, 7][usize::try_from(turn).unwrap()]
+        );
+        let plant = Mosquitto::builder()
+            .max_queued_messages(1_000_000)
+            .terse()
+            .start();
+        let (broker, database) = tokio::join!(plant, database(&tables));
+        Self {
+            broker,
+            database,
+            meters,
+            first,
+        }
+    }
+
+    async fn bridge(&self, text: &str) -> Recipe {
+        let ports = [
+            (PLANT, self.broker.port()),
+            ("localhost:5432", self.database.port()),
+        ];
+        Recipe::of_text(text.to_owned(), &ports).await
+    }
+
+    /// Each meter sends its readings of these turns.
+    async fn publish(&self, turns: Range<u64>) {
+        let Self { meters, first, .. } = *self;
+        let reading = |number: u64| {
+            let (meter, turn) = (number % meters, number / meters);
+            let round = if meter % 2 == 0 {
+                turn
+            } else {
+                [0, 2, 1, 4, 5, 3, 8, 6, 7][usize::try_from(turn).unwrap()]
+            };
+            let (time, value) = (
+                first + 15 * round,
+                (meter * 7919 + round * round * 13337) % 100_000,
+            );
+            let payload = format!(
+                r#"{{"meter":{meter},"time":{time},"value":{}.{:03}}}"#,
+                value / 1_000,
+                value % 1_000
+            );
+            RawPublish::new(format!("t/{meter}"), payload)
         };
-        let (time, value) = (
-            first + 15 * round,
-            (meter * 7919 + round * round * 13337) % 100_000,
-        );
-        let payload = format!(
-            r#"{{"meter":{meter},"time":{time},"value":{}.{:03}}}"#,
-            value / 1_000,
-            value % 1_000
-        );
-        RawPublish::new(format!("t/{meter}"), payload)
-    };
-    let mut publisher = RawClient::connect(plant.port(), "meters").await.unwrap();
+        let mut publisher = RawClient::connect(self.broker.port(), "meters")
+            .await
+            .unwrap();
+        let readings = (meters * turns.start..meters * turns.end).map(reading);
+        publisher
+            .publish_all(readings, 100)
+            .await
+            .expect_all_accepted();
+    }
+}
+
+/// The bridge ends 20 times while it reads the meters.
+async fn count_while_ending(kills: bool) -> (Recipe, Plant) {
+    const ENDS: u64 = 20;
+    let plant = Plant::start().await;
+    let (mut recipe, meters) = (plant.bridge(METERS).await, plant.meters);
     for end in 0..=ENDS {
         if kills {
             recipe.bridge.kill().await;
@@ -172,11 +215,9 @@ async fn count_while_ending(kills: bool) -> (Recipe, Postgres, Mosquitto) {
             recipe.bridge.sigterm();
             assert!(recipe.bridge.wait().await.success());
         }
-        let readings = (0..meters * ROUNDS).filter(|_| end == 0).map(reading);
-        publisher
-            .publish_all(readings, 100)
-            .await
-            .expect_all_accepted();
+        if end == 0 {
+            plant.publish(0..ROUNDS).await;
+        }
         // Mosquitto 2.0.11 may answer a SUBSCRIBE only behind its whole backlog, so this does not wait until it is ready.
         let bridge = recipe.installation.bridge(PROGRAM).ready_path("/livez");
         recipe.bridge = bridge.start().await;
@@ -193,9 +234,9 @@ async fn count_while_ending(kills: bool) -> (Recipe, Postgres, Mosquitto) {
             .await;
     }
     for comparison in COMPARISONS {
-        until_equal(&database, comparison).await;
+        until_equal(&plant.database, comparison).await;
     }
-    (recipe, database, plant)
+    (recipe, plant)
 }
 
 async fn until_equal(database: &Postgres, [expected, stored]: [&str; 2]) {
@@ -225,7 +266,8 @@ async fn i38_with_20_kills_the_sums_and_alarms_of_10_000_meters_are_those_of_sql
 #[tokio::test]
 #[ignore = "long suite: it stops the bridge 20 times under load"]
 async fn i38_after_20_restarts_a_resend_gives_the_sums_of_sql_again() {
-    let (recipe, database, _plant) = count_while_ending(false).await;
+    let (recipe, plant) = count_while_ending(false).await;
+    let database = &plant.database;
     database
         .sql("DELETE FROM sums; DELETE FROM increases")
         .await;
@@ -233,6 +275,63 @@ async fn i38_after_20_restarts_a_resend_gives_the_sums_of_sql_again() {
         let resend = format!("resend --all --binding readings/{binding} --yes");
         let job = tokio::time::timeout(3 * TIMEOUT, command(&recipe.installation, &resend));
         job.await.expect("the resend is too slow");
-        until_equal(&database, comparison).await;
+        until_equal(database, comparison).await;
+    }
+}
+
+#[tokio::test]
+#[ignore = "long suite: it waits for two takeovers under load"]
+async fn i38_a_full_queue_wrong_clocks_a_reload_failovers_and_a_retirement_change_no_sum() {
+    let store =
+        r#"store: { postgres: { url: "postgres://bridge@localhost:5432/bridge", lease_ttl: 5s } }"#;
+    let text = format!("{METERS}{store}\n")
+        .replace(
+            "client_id: plant",
+            "client_id: plant, session_mode: exclusive",
+        )
+        .replace(
+            "table: sums",
+            "table: sums\n        queue: { max_entries: 100 }",
+        )
+        // Only the retirement ends the last windows.
+        .replace("idle: 2s", "idle: 1h");
+    let plant = Plant::start().await;
+    let mut pair = [plant.bridge(&text).await, plant.bridge(&text).await];
+    let edit = async |pair: &[Recipe; 2], old: &str, new: &str| {
+        for replica in pair {
+            replica.installation.edit(|text| text.replace(old, new));
+            command(&replica.installation, "reload").await;
+        }
+    };
+    command(&pair[0].installation, "bindings pause readings/sums").await;
+    plant.publish(0..3).await;
+    let without_clock = |meter| {
+        (
+            format!("t/{meter}"),
+            format!(r#"{{"meter":{meter},"time":5,"value":99}}"#),
+        )
+    };
+    let without_clocks: Vec<_> = (0..plant.meters).step_by(101).map(without_clock).collect();
+    publish(&plant.broker, &without_clocks).await;
+    plant.publish(3..5).await;
+    until_status(&pair[0].installation, "queue_full").await;
+    edit(&pair, "max_entries: 100", "max_entries: 100000").await;
+    command(&pair[0].installation, "bindings resume readings/sums").await;
+
+    for (active, turns) in [(0, 5..7), (1, 7..ROUNDS)] {
+        plant.publish(turns).await;
+        let ending = &mut pair[active].bridge;
+        if active == 0 {
+            ending.sigterm();
+            assert!(ending.wait().await.success());
+        } else {
+            ending.kill().await;
+        }
+        until_status(&pair[1 - active].installation, r#""state": "subscribed""#).await;
+        pair[active].bridge = pair[active].installation.bridge(PROGRAM).start().await;
+    }
+    edit(&pair, "  readings:\n", "  readings:\n    retired: true\n").await;
+    for comparison in COMPARISONS {
+        until_equal(&plant.database, comparison).await;
     }
 }

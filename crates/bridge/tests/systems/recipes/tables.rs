@@ -13,7 +13,7 @@ use super::{
 const PAGE: &str = "docs/src/tables.md";
 
 /// Waits until `status` has these words, and returns it.
-async fn until_status(installation: &Installation, words: &str) -> String {
+pub(super) async fn until_status(installation: &Installation, words: &str) -> String {
     wait_for(words, TIMEOUT, async || {
         let mut status = Command::new(PROGRAM);
         status
@@ -82,15 +82,12 @@ async fn a_step_that_fails_on_all_messages_is_blamed_and_not_the_destination() {
     let text = block(PAGE, "yaml").replace("customers.csv", file.to_str().unwrap());
     let recipe = Recipe::of_text(text, &[(PLANT, plant.port()), (CLOUD, cloud.port())]).await;
     publish(&plant, &[("meters/2", "{}"); 3]).await;
-    let status = until_status(&recipe.installation, "step_failing").await;
-    assert!(
-        status.contains("route.1.transform: unknown meter"),
-        "{status}"
-    );
+    let status = until_status(&recipe.installation, "route.1.transform: unknown meter").await;
+    assert!(status.contains("step_failing"), "{status}");
     assert!(!status.contains("refusing"), "{status}");
     let log = recipe.bridge.stderr();
     assert!(
-        log.contains("step_failed") && !log.contains("refused"),
+        log.contains(r#"event="step_failed""#) && !log.contains(r#"event="refused""#),
         "{log}"
     );
 

@@ -11,7 +11,7 @@ use bridge_trail::{DropPolicy, MessageOutcome, TrailRecord};
 use futures_util::future::join_all;
 use tokio::time::{sleep, timeout};
 
-use super::selection::{BlindSpot, Originals};
+use super::selection::{MAX_IDS, Original, Originals, Undecided};
 use super::{DeleteWorker, DeletedCounts};
 use crate::find::facts_of;
 use crate::moves::DeadLetterAction;
@@ -56,7 +56,7 @@ struct SelectedPage {
     entries: Vec<StoredEntry>,
     looked_at: u64,
     /// One for each entry of which the selection cannot say whether it is meant.
-    blind_spots: Vec<BlindSpot>,
+    undecided: Vec<Undecided>,
 }
 
 /// What one sweep through a binding could not delete yet.
@@ -70,7 +70,8 @@ struct BusyEntries {
 
 impl DeleteWorker {
     pub(super) fn count_entries(&mut self) -> Result<DeletedCounts, ControlError> {
-        let (mut counts, mut blind_spots) = (DeletedCounts::default(), BTreeMap::new());
+        let (mut counts, mut undecided) = (DeletedCounts::default(), BTreeMap::new());
+        let mut originals = Originals::default();
         let (bindings, which) = (self.bindings(), &self.selection.filter.which);
         let is_unknown = bindings.is_empty() && (which.route.is_some() || which.binding.is_some());
         let why = "there is no such route or binding, and no queue of one; `mqtt-bridge status` lists them";
@@ -84,8 +85,14 @@ impl DeleteWorker {
                 while let Some(page) = self.next_page(&mut reader)? {
                     self.change(|job| job.looked_at += page.looked_at);
                     self.add_originals(&page.entries, &Originals::default())?;
-                    for spot in page.blind_spots {
-                        *blind_spots.entry(spot).or_default() += 1;
+                    for why in page.undecided {
+                        match why {
+                            Undecided::UnlessArchived(id) => originals.add(Original::Id(id))?,
+                            _ => *undecided.entry(why).or_default() += 1,
+                        }
+                        if originals.count() == MAX_IDS {
+                            self.require_archived(std::mem::take(&mut originals))?;
+                        }
                     }
                     *counts.of(view) += page.entries.len() as u64;
                 }
@@ -95,25 +102,11 @@ impl DeleteWorker {
         let why = "a named entry is gone, or does not match the rest of the selection";
         let missing = named.saturating_sub(counts.total());
         self.fail(EntryOutcome::NotFound.as_str(), missing, why);
-        for (spot, count) in blind_spots {
-            self.report_blind_spot(spot, count);
+        self.require_archived(originals)?;
+        for (why, count) in undecided {
+            self.name_undecided(why, count);
         }
         Ok(counts)
-    }
-
-    fn report_blind_spot(&self, spot: BlindSpot, count: u64) {
-        let remains = |what: &str| self.note(super::remains(&format!("{what} ({count})")));
-        match spot {
-            BlindSpot::Damaged => remains("damaged entries, which cannot be searched; a restart sets them aside"),
-            BlindSpot::OriginalMissing => self.fail(
-                "original_missing",
-                count,
-                "steps have changed some stored messages, and the archive lacks their originals, so nobody \
-                 knows whether those match. Select them by their topic, or by what they contain now",
-            ),
-            BlindSpot::NotArchived => remains("stored messages that steps have changed; only what they contain now was searched"),
-            BlindSpot::MadeByBridge => remains("stored events and results of `aggregate` or `alarm`, which can quote a message; --text finds those"),
-        }
     }
 
     /// `erased` has the originals that are gone already.
@@ -131,7 +124,8 @@ impl DeleteWorker {
             };
             self.still_needed.extend(left.matches);
             if !left.entries.is_empty() {
-                let why = "their batch is not sent yet, or their destination has not answered; they may still be delivered. Run the same delete again later";
+                let why = "their batch is not sent yet, or their destination has not answered; \
+                           they may still be delivered. Run the same delete again later";
                 self.note(format!("{}: {why}", EntryOutcome::BeingSent.as_str()));
                 let results = left.entries.into_iter();
                 self.report(
@@ -140,7 +134,8 @@ impl DeleteWorker {
                     results.map(|it| (it, EntryOutcome::BeingSent)),
                 );
             }
-            let why = "they are only in memory, because their queue is full or their destination is slow; they may still be delivered. Run the same delete again later";
+            let why = "they are only in memory, because their queue is full or their destination is \
+                       slow; they may still be delivered. Run the same delete again later";
             self.fail("in_progress", left.in_memory, why);
         }
         Ok(())
@@ -256,13 +251,13 @@ impl DeleteWorker {
             match self.selects(reader.binding, &entry) {
                 Some(true) => page.entries.push(entry),
                 Some(false) => page
-                    .blind_spots
+                    .undecided
                     .extend(entry.message.iter().filter_map(|stored| {
                         let message = (&**stored, Some(facts_of(&entry)));
                         self.selection
-                            .blind_spot(&self.shared, reader.binding, message)
+                            .undecided(&self.shared, reader.binding, message)
                     })),
-                None => page.blind_spots.push(BlindSpot::Damaged),
+                None => page.undecided.push(Undecided::Damaged),
             }
         }
         reader.left = reader.left.saturating_sub(page.looked_at);

@@ -2,18 +2,17 @@
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
-use std::ops::Range;
 use std::time::Duration;
 
 use bridge_core::{BindingKey, Message, MessageId, StoredMessage, Timestamp, View};
 use bridge_runtime::{ArchivePolicy, RouteSpec};
-use bridge_trail::{ArchiveQuery, ArchivedMessage, GapCause, TrailGap};
+use bridge_trail::{ArchiveQuery, ArchivedMessage};
 
 use crate::find::{EntryFacts, selects_original};
 use crate::{ControlError, ControlShared, MessageFilter, MessageState};
 
 /// The most ids that a job keeps in each of its sets, at about 30 bytes each.
-const MAX_IDS: usize = 500_000;
+pub(super) const MAX_IDS: usize = 500_000;
 
 #[derive(Debug)]
 pub(super) struct DeleteSelection {
@@ -24,17 +23,17 @@ pub(super) struct DeleteSelection {
     pub(super) matches: BTreeSet<MessageId>,
     /// The filter without the parts that look at a payload; `None` if it has no such parts.
     without_content: Option<MessageFilter>,
-    /// The periods whose messages the archive may lack.
-    gaps: Vec<Range<Timestamp>>,
+    /// The filter for what the bridge has made itself. An expression for the messages of the user may well fail on that.
+    without_failures: MessageFilter,
 }
 
 /// Why the selection cannot say whether an entry is about the selected messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum BlindSpot {
+pub(super) enum Undecided {
     /// The entry cannot be read.
     Damaged,
-    /// Steps have changed it, and the archive has a gap where its original was.
-    OriginalMissing,
+    /// Steps have changed it, so it is decided only if the archive has this original.
+    UnlessArchived(MessageId),
     /// Steps have changed it, and its route has no archive that the job reads.
     NotArchived,
     /// It is an event, or a result of `aggregate` or `alarm`. It has no original, but may quote a message.
@@ -61,64 +60,41 @@ impl DeleteSelection {
         let has_digest = rest.which.digest.take().is_some();
         let has_content = !std::mem::take(&mut rest.content).is_empty();
         Self {
+            without_failures: MessageFilter {
+                content: filter.content.with_own_failures(),
+                ..filter.clone()
+            },
             filter,
             uses_archive,
             matches: BTreeSet::new(),
             without_content: (has_digest || has_content).then_some(rest),
-            gaps: Vec::new(),
         }
-    }
-
-    pub(super) fn add_match(&mut self, id: MessageId) -> Result<(), ControlError> {
-        self.matches.extend(self.follows_matches().then_some(id));
-        check_size(self.matches.len())
-    }
-
-    /// Remembers when the archive begins, and which gaps it has.
-    pub(super) fn set_coverage(&mut self, begins: Option<Timestamp>, gaps: &[TrailGap]) {
-        let never = Timestamp::from_millis(u64::MAX);
-        let gaps = gaps
-            .iter()
-            .filter(|gap| !matches!(gap.cause, GapCause::Retention | GapCause::BeforeBeginning));
-        let gaps = gaps.map(|gap| gap.from..gap.to.unwrap_or(never));
-        self.gaps = gaps
-            .chain([Timestamp::default()..begins.unwrap_or(never)])
-            .collect();
     }
 
     /// Why an entry that is not selected may still be about the selected messages.
-    pub(super) fn blind_spot(
+    pub(super) fn undecided(
         &self,
         shared: &ControlShared,
         binding: &BindingKey,
-        (stored, entry): (&StoredMessage, Option<EntryFacts<'_>>),
-    ) -> Option<BlindSpot> {
+        message @ (stored, _): (&StoredMessage, Option<EntryFacts<'_>>),
+    ) -> Option<Undecided> {
         if !self.follows_matches() || !self.selects_everywhere() {
             return None;
         }
-        let is_event = || shared.runtime.status.events().is_source(&stored.session);
-        if stored.emitted_by().is_some() || is_event() {
-            return Some(BlindSpot::MadeByBridge);
+        if is_made_by_bridge(shared, stored) {
+            return Some(Undecided::MadeByBridge);
         }
-        let arrived = stored.original_id()?.created_at();
+        // If a step has failed, the message is still as it came.
+        let original = stored.original_id().filter(|_| stored.stage.is_ready())?;
+        if !shared.matches(self.without_content.as_ref()?, binding, message, None) {
+            return None;
+        }
         let topology = shared.runtime.topology.current();
         let route = topology.routes.iter().find(|it| it.name == binding.route);
-        let is_archived =
-            self.uses_archive && route.is_none_or(|it| it.archive != ArchivePolicy::Off);
-        let spot = match is_archived {
-            true if self.gaps.iter().any(|gap| gap.contains(&arrived)) => {
-                BlindSpot::OriginalMissing
-            }
-            true => return None,
-            false => BlindSpot::NotArchived,
-        };
-        (shared.matches(
-            self.without_content.as_ref()?,
-            binding,
-            (stored, entry),
-            None,
-        ))
-        .then_some(spot)
+        if self.uses_archive && route.is_none_or(|it| it.archive != ArchivePolicy::Off) {
+            return Some(Undecided::UnlessArchived(original));
+        }
+        Some(Undecided::NotArchived)
     }
 
     /// Whether the filter itself selects archived messages. The archive knows no bindings and no
@@ -185,6 +161,9 @@ impl DeleteSelection {
         binding: &BindingKey,
         message: (&StoredMessage, Option<EntryFacts<'_>>),
     ) -> bool {
+        if is_made_by_bridge(shared, message.0) {
+            return shared.matches(&self.without_failures, binding, message, None);
+        }
         self.match_behind(message.0).is_some()
             || shared.matches(&self.filter, binding, message, None)
     }
@@ -239,6 +218,14 @@ impl Originals {
         check_size(self.0.len())
     }
 
+    pub(super) fn remove(&mut self, id: MessageId) {
+        self.0.remove(&Original::Id(id));
+    }
+
+    pub(super) fn count(&self) -> usize {
+        self.0.len()
+    }
+
     pub(super) fn has(&self, original: Original) -> bool {
         self.0.contains(&original)
     }
@@ -262,7 +249,11 @@ impl Originals {
     }
 }
 
-const fn check_size(ids: usize) -> Result<(), ControlError> {
+fn is_made_by_bridge(shared: &ControlShared, stored: &StoredMessage) -> bool {
+    stored.emitted_by().is_some() || shared.runtime.status.events().is_source(&stored.session)
+}
+
+pub(super) const fn check_size(ids: usize) -> Result<(), ControlError> {
     if ids > MAX_IDS {
         return Err(ControlError::TooManyToDelete(MAX_IDS));
     }

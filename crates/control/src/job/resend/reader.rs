@@ -248,7 +248,7 @@ impl OriginalReader {
             missing => batch.failed.push((NOT_ARCHIVED, missing)),
         }
         if let Some((count, error)) = self.filter.content.take_failures() {
-            (batch.notes).push(format!(
+            batch.add_incomplete(format!(
                 "the expression has failed on {count} messages, first with “{error}”"
             ));
         }

@@ -297,6 +297,9 @@ fn to_number(value: Metered) -> ValR<Metered> {
     if matches!(value.0, Val::Num(_)) {
         return Ok(value);
     }
+    if matches!(value.0, Val::Null) {
+        return Err(error("cannot use null as a number; is a field missing?"));
+    }
     let digits = value.as_str()?.trim_ascii();
     if digits.len() > MAX_DIGITS || !digits.parse().is_ok_and(f64::is_finite) {
         charge(if digits.len() > 18 { 3000 } else { 0 });

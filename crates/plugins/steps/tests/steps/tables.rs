@@ -102,10 +102,10 @@ fn a_bad_file_is_refused_with_its_place_and_without_its_values() {
         ("t.csv", b"id,a\n1,secret\n2\n", "line 3 does not have"),
         ("t.csv", b"id\nsecret\nb\nsecret\n", "the rows 1 and 3"),
         ("t.csv", b"id,a\n1,2\n,secret\n", "row 2 has no key"),
-        ("t.csv", b"id;secret\n1;2\n", "none of the 1 columns"),
+        ("t.csv", b"id;secret\n1;2\n", "need a `delimiter`"),
         ("t.csv", b"id,a,a\n", "two columns"),
         ("t.csv", b"id\n\xc4\n", "line 2 is not UTF-8"),
-        ("t.csv", b"", "none of the 0 columns"),
+        ("t.csv", b"", "the file is empty"),
         ("t.json", br#""secret""#, "not a JSON list"),
         (
             "t.json",

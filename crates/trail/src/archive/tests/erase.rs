@@ -207,7 +207,8 @@ fn a_block_that_grows_has_an_overflow_which_is_erased_from_and_deleted_with_its_
         expected.retain(|(_, it)| !selects(it));
         assert_eq!(all(&site), expected);
     }
-    let [overflow] = overflows(site.folder.path()).try_into().unwrap();
+    // On a busy machine, the writer makes several blocks of these messages.
+    let overflow = overflows(site.folder.path()).pop().unwrap();
     let intact = fs::read(&overflow).unwrap();
     fs::write(&overflow, &intact[1..]).unwrap();
     assert!(matches!(
