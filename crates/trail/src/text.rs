@@ -19,19 +19,16 @@ pub struct TextSearch {
 impl TextSearch {
     /// A search for `text`.
     pub fn new(text: &str) -> Self {
+        let small = text.to_lowercase();
         // Each word as it is in a name: Иван Петров.
-        let words = text.split_inclusive(|it: char| !it.is_alphanumeric());
+        let words = small.split_inclusive(|it: char| !it.is_alphanumeric());
         let capitalized = words.flat_map(|word| {
             let mut letters = word.chars();
-            letters
-                .next()
-                .map(capital)
-                .into_iter()
-                .chain(letters.map(small))
+            letters.next().map(capital).into_iter().chain(letters)
         });
         let cases = [
             text.to_owned(),
-            text.chars().map(small).collect(),
+            small.clone(),
             text.chars().map(capital).collect(),
             capitalized.collect(),
         ];
@@ -77,18 +74,11 @@ impl TextSearch {
     }
 }
 
+/// A letter stays as it is if its capital is written with ASCII letters. Otherwise `Groß` would find `gross`.
 fn capital(letter: char) -> char {
-    other_case(letter, letter.to_uppercase())
-}
-
-fn small(letter: char) -> char {
-    other_case(letter, letter.to_lowercase())
-}
-
-/// A letter stays as it is if its other case has ASCII letters. Otherwise `Groß` would find `gross`.
-fn other_case(letter: char, mut other: impl Iterator<Item = char>) -> char {
-    match (other.next(), other.next()) {
-        (Some(other), None) if !other.is_ascii() => other,
+    let mut capitals = letter.to_uppercase();
+    match (capitals.next(), capitals.next()) {
+        (Some(capital), None) if !capital.is_ascii() => capital,
         _ => letter,
     }
 }
@@ -118,6 +108,7 @@ mod tests {
     fn a_name_matches_in_the_capitals_of_any_alphabet() {
         for (text, payload) in [
             ("Müller", "MÜLLER"),
+            ("ΝΊΚΟΣ", "Νίκος"),
             ("MÜLLER", r"m\u00fcller"),
             ("иван петров", "Иван Петров"),
             ("Öztürk-Ünal", "öztürk-ünal"),

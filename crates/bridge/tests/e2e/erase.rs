@@ -415,3 +415,20 @@ async fn a_time_does_not_delete_the_result_of_a_window_that_has_ended_later() {
     let deleted = delete(&line, &format!("--until {until} --yes")).await;
     assert_eq!(deleted, counts(0, 0, 1));
 }
+
+#[tokio::test]
+async fn an_original_that_arrives_during_the_count_is_not_missing() {
+    let line = shop("transform: '{order, name}'").await;
+    output(&line.installation, "bindings pause all/out").await;
+    publish_orders(&line, 0..CUSTOMERS).await;
+    let traffic = async {
+        loop {
+            line.publish([RawPublish::new("orders", payload(1))]).await;
+        }
+    };
+    let deleted = tokio::select! {
+        deleted = delete(&line, "--where .customer==42 --yes") => deleted,
+        never = traffic => never,
+    };
+    assert_eq!(deleted, counts(1, 0, 1));
+}

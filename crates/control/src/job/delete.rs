@@ -244,6 +244,8 @@ impl DeleteWorker {
     /// Reports those of these originals that the archive lacks.
     fn require_archived(&self, mut originals: Originals) -> Result<(), ControlError> {
         if let Some(period) = originals.period() {
+            // Some of them may have come during the count.
+            self.flush_archive()?;
             self.pass(&period, true, &mut |it| {
                 originals.remove(it.id);
                 false

@@ -162,7 +162,13 @@ impl DeleteSelection {
         message: (&StoredMessage, Option<EntryFacts<'_>>),
     ) -> bool {
         if is_made_by_bridge(shared, message.0) {
-            return shared.matches(&self.without_failures, binding, message, None);
+            // Otherwise the job does not name these entries, so it has to report a failure on them.
+            let filter = if self.selects_everywhere() {
+                &self.without_failures
+            } else {
+                &self.filter
+            };
+            return shared.matches(filter, binding, message, None);
         }
         self.match_behind(message.0).is_some()
             || shared.matches(&self.filter, binding, message, None)
