@@ -337,7 +337,8 @@ impl Lane {
             if let DeliveryState::Parked | DeliveryState::Retained = entry.delivery {
                 entry.delivery = DeliveryState::Waiting;
             }
-            entry.seq().is_none()
+            // An original stays while the results of its steps wait for the store. Otherwise the steps would run again (I21).
+            entry.seq().is_none() || matches!(entry.delivery, DeliveryState::Done)
         });
     }
 
