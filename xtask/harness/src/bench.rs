@@ -3,7 +3,7 @@
 //!
 //! Each run starts a source broker, a destination broker, and one contender between them. The load
 //! generator publishes to the source and receives from the destination. The run fails unless every
-//! message arrives once and in order. In each round, all contenders run one after the other, so
+//! message arrives once, and in the order of its topic. In each round, all contenders run one after the other, so
 //! that a disturbance of the machine affects all of them. Ratios are calculated within a round.
 
 pub(crate) mod build;
@@ -28,9 +28,9 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use bridge_testkit::find_program;
 use clap::{Args, Subcommand, value_parser};
 use serde_json::Value;
+use xtask::setup::{self, Consent};
 
 use contender::{Contender, Entrant, OtherBuild};
 use course::Course;
@@ -47,12 +47,24 @@ const QUIET_CHECK: Duration = Duration::from_secs(1);
 /// messages would take minutes.
 const MOST_WINDOWS: u64 = 30;
 
-/// The arguments of `cargo xtask bench`.
+/// Without an option for one load, this measures all loads, and writes the results into the book
 #[derive(Debug, Args)]
 #[command(args_conflicts_with_subcommands = true)]
 pub(crate) struct BenchArgs {
     #[command(subcommand)]
     what: Option<What>,
+    /// Print the results as JSON: a list with an entry for each load
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    setup: SetupArgs,
+    #[command(flatten)]
+    load: Option<LoadArgs>,
+}
+
+#[derive(Debug, Args)]
+#[command(next_help_heading = "Measure one load, and leave the book as it is")]
+struct LoadArgs {
     /// The number of messages in one run
     #[arg(long, default_value_t = 100_000, value_parser = value_parser!(u64).range(1_000..=100_000_000))]
     messages: u64,
@@ -65,6 +77,9 @@ pub(crate) struct BenchArgs {
     /// The number of destinations of each route. Needs --brokers minimal
     #[arg(long, default_value_t = 1, value_parser = value_parser!(u8).range(1..=64))]
     fan_out: u8,
+    /// Let each message pass a filter and a transform. Needs --brokers minimal
+    #[arg(long, conflicts_with = "payload")]
+    steps: bool,
     /// The size of a payload in bytes
     #[arg(long, default_value_t = 256, value_parser = value_parser!(u32).range(16..=1 << 20))]
     payload: u32,
@@ -82,18 +97,13 @@ pub(crate) struct BenchArgs {
     /// Run only these contenders [default: all; with --rtt live,relay]
     #[arg(long, value_enum, value_delimiter = ',', value_name = "CONTENDERS")]
     only: Vec<Contender>,
-    /// Print the results as JSON: a list with an entry for each window
-    #[arg(long)]
-    json: bool,
-    #[command(flatten)]
-    setup: SetupArgs,
 }
 
 /// The arguments that do not describe the load.
 #[derive(Debug, Args)]
 struct SetupArgs {
     /// How many times each contender runs
-    #[arg(long, default_value_t = 10, value_parser = value_parser!(u16).range(1..=1_000))]
+    #[arg(long, default_value_t = 3, value_parser = value_parser!(u16).range(1..=1_000))]
     rounds: u16,
     /// The folder for the journal. It has to be on a real disk [default: target/bench]
     #[arg(long, value_name = "FOLDER")]
@@ -113,8 +123,6 @@ struct SetupArgs {
 
 #[derive(Debug, Subcommand)]
 enum What {
-    /// Measure routes, fan-out, payload sizes and latency, and write the results into the book
-    Suite(SetupArgs),
     /// Measure only the journal, and compare it with a bare file
     Journal(journal::JournalArgs),
     /// Measure lists of a million dead letters, and live messages while a job moves 100,000
@@ -129,21 +137,20 @@ pub(crate) fn run(args: &BenchArgs) -> Result<()> {
     match &args.what {
         Some(What::DeadLetters) => return build::dead_letters(),
         Some(What::Relay(args)) => return relay::run(args),
-        Some(What::Journal(_) | What::Suite(_)) | None => {}
+        Some(What::Journal(_)) | None => {}
     }
     if cfg!(debug_assertions) {
         // A debug build of the load generator would take too much CPU away from the contenders.
         return build::again_in_release();
     }
-    let reports = match &args.what {
-        Some(What::Journal(args)) => return journal::run(args),
-        Some(What::Suite(setup)) => {
-            let loads = suite::LOADS.map(|(_, load, contenders)| (load, contenders.to_vec()));
-            let reports = measure(setup, &loads)?;
+    let reports = match (&args.what, &args.load) {
+        (Some(What::Journal(args)), _) => return journal::run(args),
+        (_, Some(load)) => measure(&args.setup, &loads(load)?)?,
+        (_, None) => {
+            let reports = measure(&args.setup, &suite::loads())?;
             suite::write_into_book(&reports)?;
             reports
         }
-        _ => measure(&args.setup, &loads(args)?)?,
     };
     if args.json {
         let reports = reports.iter().map(Report::to_json);
@@ -156,7 +163,7 @@ pub(crate) fn run(args: &BenchArgs) -> Result<()> {
 }
 
 /// The load and the contenders for each window.
-fn loads(args: &BenchArgs) -> Result<Vec<(Load, Vec<Contender>)>> {
+fn loads(args: &LoadArgs) -> Result<Vec<(Load, Vec<Contender>)>> {
     let (mut windows, mut contenders) = match args.rtt {
         None => (&[Load::DEFAULT.window][..], Contender::ALL.to_vec()),
         Some(_) => (
@@ -170,11 +177,11 @@ fn loads(args: &BenchArgs) -> Result<Vec<(Load, Vec<Contender>)>> {
     if !args.only.is_empty() {
         contenders.clone_from(&args.only);
     }
-    if (args.routes, args.fan_out) != (1, 1) && args.brokers != BrokerKind::Minimal {
-        bail!("--routes and --fan-out need --brokers minimal");
+    if (args.routes, args.fan_out, args.steps) != (1, 1, false)
+        && args.brokers != BrokerKind::Minimal
+    {
+        bail!("--routes, --fan-out and --steps need --brokers minimal");
     }
-    // The other contenders have only one destination.
-    contenders.retain(|contender| contender.is_ours() || args.fan_out == 1);
     let load = |&window: &u16| {
         let most = args.rtt.map(|_| MOST_WINDOWS * u64::from(window));
         let load = Load {
@@ -186,17 +193,17 @@ fn loads(args: &BenchArgs) -> Result<Vec<(Load, Vec<Contender>)>> {
             brokers: args.brokers,
             routes: args.routes,
             fan_out: args.fan_out,
+            steps: args.steps,
         };
-        Ok((load, contenders.clone()))
+        let able = contenders.iter().filter(|it| it.can_run(load));
+        Ok((load, able.copied().collect()))
     };
     windows.iter().map(load).collect()
 }
 
 /// Builds the programs and runs all rounds. Returns a report for each load.
 fn measure(setup: &SetupArgs, loads: &[(Load, Vec<Contender>)]) -> Result<Vec<Report>> {
-    if find_program("mosquitto").is_none() {
-        bail!("mosquitto is not installed: run `cargo xtask setup`");
-    }
+    setup::require(&setup::named(&["newer brokers"]), Consent::Ask)?;
     let data_dir = build::data_dir(setup.data_dir.as_deref())?;
     let bridge = setup
         .bridge

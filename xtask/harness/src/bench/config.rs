@@ -7,6 +7,7 @@ use anyhow::{Context, Result};
 use bridge_testkit::{Mosquitto, MosquittoBuilder};
 
 use super::load::{FILTER, Load, filter_of};
+use super::message::STEPS;
 
 /// The brokers of a contender.
 #[derive(Debug, Clone, Copy)]
@@ -19,11 +20,11 @@ pub(super) struct Way {
 }
 
 /// A broker that allows each client `window` unanswered messages. Like a broker in production, it
-/// does not log single packets.
+/// does not log single packets. It is the version of conda-forge, because Debian's 2.0.11 does not keep to a window.
 pub(super) fn broker(window: u16) -> MosquittoBuilder {
     ["none", "error", "warning", "notice", "information"]
         .into_iter()
-        .fold(Mosquitto::builder(), |builder, kind| {
+        .fold(Mosquitto::builder().conda(), |builder, kind| {
             builder.config_line(format!("log_type {kind}"))
         })
         .max_inflight_messages(window)
@@ -31,23 +32,22 @@ pub(super) fn broker(window: u16) -> MosquittoBuilder {
 
 /// A broker whose own bridge reads from the source broker and writes to the destination broker.
 pub(super) fn bridging(way: Way) -> MosquittoBuilder {
-    [
-        ("source", way.source, "in"),
-        ("destination", way.destination, "out"),
-    ]
-    .into_iter()
-    .fold(
-        broker(way.load.window),
-        |builder, (name, port, direction)| {
-            builder
-                .config_line(format!("connection {name}"))
-                .config_line(format!("address 127.0.0.1:{port}"))
-                .config_line(format!("topic {FILTER} {direction} 1"))
-                .config_line("bridge_protocol_version mqttv50")
-                .config_line("cleansession false")
-                .config_line("notifications false")
-        },
-    )
+    let destination = |n| (format!("destination-{n}"), way.destination, "out");
+    (0..way.load.fan_out)
+        .map(destination)
+        .chain([("source".to_owned(), way.source, "in")])
+        .fold(
+            broker(way.load.window),
+            |builder, (name, port, direction)| {
+                builder
+                    .config_line(format!("connection {name}"))
+                    .config_line(format!("address 127.0.0.1:{port}"))
+                    .config_line(format!("topic {FILTER} {direction} 1"))
+                    .config_line("bridge_protocol_version mqttv50")
+                    .config_line("cleansession false")
+                    .config_line("notifications false")
+            },
+        )
 }
 
 /// The settings for the configuration file of our bridge.
@@ -57,6 +57,8 @@ pub(super) struct BridgeConfig {
     pub(super) delivery: &'static str,
     /// The lines about the trail and the archive.
     pub(super) recording: &'static str,
+    /// Further fields of each destination session, with a comma before each.
+    pub(super) destination: &'static str,
     pub(super) monitor: u16,
 }
 
@@ -67,6 +69,7 @@ impl BridgeConfig {
             way,
             delivery,
             recording,
+            destination,
             monitor,
         } = self;
         let (window, bindings) = (way.load.window, 0..way.load.fan_out);
@@ -76,13 +79,13 @@ impl BridgeConfig {
         let mut yaml = format!("bridge: {{ id: bench }}\ndata_dir: {data_dir}\nsessions:\n");
         let destinations = bindings
             .clone()
-            .map(|n| (format!("destination-{n}"), way.destination));
-        for (name, port) in destinations.chain([("source".to_owned(), way.source)]) {
+            .map(|n| (format!("destination-{n}"), way.destination, *destination));
+        for (name, port, more) in destinations.chain([("source".to_owned(), way.source, "")]) {
             // Writing into a String cannot fail.
             let _ = writeln!(
                 yaml,
                 "  {name}: {{ url: \"mqtt://127.0.0.1:{port}\", client_id: bench-{name}, \
-                 max_in_flight: {window}, receive_maximum: {window} }}"
+                 max_in_flight: {window}, receive_maximum: {window}{more} }}"
             );
         }
         yaml.push_str("routes:\n");
@@ -90,9 +93,13 @@ impl BridgeConfig {
             let _ = writeln!(
                 yaml,
                 "  bench-{route}:\n    from: {{ session: source, topics: [\"{}\"], qos: 1 }}\n    \
-                 delivery: {delivery}\n    bindings:",
+                 delivery: {delivery}",
                 filter_of(route)
             );
+            if way.load.steps {
+                let _ = writeln!(yaml, "    steps: {STEPS}");
+            }
+            yaml.push_str("    bindings:\n");
             for n in bindings.clone() {
                 let _ = writeln!(yaml, "      there-{n}: {{ session: destination-{n} }}");
             }
@@ -109,7 +116,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    #[ignore = "needs Mosquitto: `cargo xtask test --all` runs it"]
+    #[ignore = "long suite: it needs Mosquitto"]
     async fn mosquittos_bridge_carries_and_logs_no_packets() {
         let load = Load {
             messages: 1_000,

@@ -8,6 +8,7 @@ use bridge_testkit::{BridgeProcess, Mosquitto, PortLease};
 use clap::ValueEnum;
 
 use super::config::{BridgeConfig, Way, bridging};
+use super::load::Load;
 
 /// A program that carries messages, with its settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -18,6 +19,8 @@ pub(super) enum Contender {
     Untrailed,
     /// The live path with an archive
     Archived,
+    /// The live path with eight connections to the destination
+    Connections,
     /// Our bridge with `outbox`: every message goes through the journal
     Outbox,
     /// Mosquitto's built-in bridge, in a broker that does nothing else
@@ -56,10 +59,11 @@ pub(super) enum Running {
 
 impl Contender {
     /// All contenders, in the order in which they run.
-    pub(super) const ALL: [Self; 6] = [
+    pub(super) const ALL: [Self; 7] = [
         Self::Live,
         Self::Untrailed,
         Self::Archived,
+        Self::Connections,
         Self::Outbox,
         Self::Mosquitto,
         Self::Relay,
@@ -70,12 +74,22 @@ impl Contender {
         !matches!(self, Self::Mosquitto | Self::Relay)
     }
 
+    /// Only our bridge has steps, and the relay has only one destination.
+    pub(super) const fn can_run(self, load: Load) -> bool {
+        match self {
+            Self::Mosquitto => !load.steps,
+            Self::Relay => !load.steps && load.fan_out == 1,
+            _ => true,
+        }
+    }
+
     /// The name in tables and in JSON.
     pub(super) const fn name(self) -> &'static str {
         match self {
             Self::Live => "store_and_forward",
             Self::Untrailed => "without trail",
             Self::Archived => "with archive",
+            Self::Connections => "8 connections",
             Self::Outbox => "outbox",
             Self::Mosquitto => "mosquitto",
             Self::Relay => "relay",
@@ -86,7 +100,9 @@ impl Contender {
     /// journals.
     pub(super) async fn start(self, way: Way, bridge: &Path, data_dir: &Path) -> Result<Running> {
         let delivery = match self {
-            Self::Live | Self::Untrailed | Self::Archived => "store_and_forward",
+            Self::Live | Self::Untrailed | Self::Archived | Self::Connections => {
+                "store_and_forward"
+            }
             Self::Outbox => "outbox",
             Self::Mosquitto => return Ok(Running::Mosquitto(bridging(way).start().await)),
             Self::Relay => return relay(way),
@@ -101,6 +117,10 @@ impl Contender {
             recording: match self {
                 Self::Untrailed => "trail: off\n",
                 Self::Archived => "archive: { keep: 24h }\n",
+                _ => "",
+            },
+            destination: match self {
+                Self::Connections => ", connections: 8",
                 _ => "",
             },
             monitor: port.port(),
@@ -126,7 +146,9 @@ impl Entrant {
     /// The contenders, and after each one that is our bridge its other builds.
     pub(super) fn all(contenders: &[Contender], builds: &[OtherBuild]) -> Vec<Self> {
         let of = |&contender: &Contender| {
-            let others = builds.iter().filter(move |_| contender.is_ours());
+            // Version 0.1.0 does not know `connections`.
+            let is_compared = contender.is_ours() && contender != Contender::Connections;
+            let others = builds.iter().filter(move |_| is_compared);
             let builds = [None].into_iter().chain(others.cloned().map(Some));
             builds.map(move |build| Self { contender, build })
         };

@@ -20,6 +20,8 @@ pub(super) struct Figures {
     pub(super) disk: f64,
     /// The largest memory use of the contender, in MiB.
     pub(super) memory: f64,
+    /// Its memory use when it is idle again, in MiB.
+    pub(super) memory_after: f64,
     /// The median and the 99th percentile of the time from publishing to arrival, in ms.
     pub(super) latency_p50: f64,
     pub(super) latency_p99: f64,
@@ -57,6 +59,7 @@ impl Figures {
             switches: switches as f64 / messages,
             disk: disk as f64 / messages,
             memory: after.peak_memory as f64 / f64::from(1 << 20),
+            memory_after: after.memory as f64 / f64::from(1 << 20),
             latency_p50: millis(timings.percentile(50)),
             latency_p99: millis(timings.percentile(99)),
             start: millis(start),
@@ -93,6 +96,7 @@ mod tests {
             disk_bytes,
             switches,
             peak_memory: 3 << 20,
+            memory: 2 << 20,
         };
         let timings = Timings {
             took: Duration::from_secs(2),

@@ -14,8 +14,8 @@ use rustix::event::{PollFd, Timespec, poll};
 use rustix::io::retry_on_intr;
 
 use super::client::{connect, interest, readable, subscribe, write_some};
-use super::load::{Load, topic_of};
-use super::message::{MessageFormat, Timings};
+use super::load::Load;
+use super::message::{ExpectedOrder, MessageFormat, Timings};
 use super::passage::Passage;
 
 /// The messages are published in groups of this size.
@@ -50,7 +50,7 @@ impl Generator {
         destination: &Mosquitto,
         load: Load,
     ) -> Result<Self> {
-        until_open(source, destination, load.round_trip).await?;
+        until_open(source, destination, load).await?;
         let client = |port, client_id: &str| {
             connect(
                 port,
@@ -80,7 +80,7 @@ impl Generator {
     /// Blocks the thread.
     pub(super) fn carry(&mut self, messages: u64) -> Result<Timings> {
         let began = Instant::now();
-        let mut timings = Timings::default();
+        let (mut timings, mut order) = (Timings::default(), ExpectedOrder::new(self.load));
         let (mut goal, mut sent, mut answered, mut arrived) = (0, 0, 0, 0);
         let (mut to_source, mut to_destination) = (Vec::new(), Vec::new());
         let (mut from_source, mut from_destination) = (Passage::new(), Passage::new());
@@ -126,11 +126,7 @@ impl Generator {
                 let now = began.elapsed();
                 passage.admit(|_, body| {
                     let message = self.format.read(body)?;
-                    let number = message.number;
-                    ensure!(
-                        number == arrived,
-                        "message {number} arrived instead of message {arrived}"
-                    );
+                    order.check(message.number)?;
                     arrived += 1;
                     timings.took = now;
                     timings
@@ -147,10 +143,10 @@ impl Generator {
 
 /// Publishes test messages until one arrives at the destination. Then receives the others, so that
 /// they do not disturb the measurement.
-async fn until_open(source: &Mosquitto, destination: &Mosquitto, delay: Duration) -> Result<()> {
+async fn until_open(source: &Mosquitto, destination: &Mosquitto, load: Load) -> Result<()> {
     let mut publisher = RawClient::connect(source.port(), "bench-probe").await?;
     let mut receiver = RawClient::connect(destination.port(), "bench-probe-receiver").await?;
-    let topic = topic_of(0);
+    let topic = load.topic(0);
     receiver.subscribe(&[(&topic, 1)]).await?;
     let began = Instant::now();
     loop {
@@ -164,7 +160,9 @@ async fn until_open(source: &Mosquitto, destination: &Mosquitto, delay: Duration
             bail!("no message crossed within {OPENING:?}");
         }
     }
-    receiver.collect_until_quiet(QUIET + delay).await?;
+    receiver
+        .collect_until_quiet(QUIET + load.round_trip)
+        .await?;
     Ok(())
 }
 
@@ -173,7 +171,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    #[ignore = "needs Mosquitto: `cargo xtask test --all` runs it"]
+    #[ignore = "long suite: it needs Mosquitto"]
     async fn a_message_out_of_order_fails_the_run() {
         let broker = Mosquitto::start().await;
         let load = Load {
@@ -187,12 +185,12 @@ mod tests {
         generator.carry(load.messages).unwrap();
 
         let mut message = Vec::new();
-        generator.format.put(7, Duration::ZERO, &mut message);
+        generator.format.put(107, Duration::ZERO, &mut message);
         write_some(&generator.publisher, &message).unwrap();
         let error = generator.carry(load.messages).unwrap_err();
         assert_eq!(
             error.to_string(),
-            "message 7 arrived instead of message 0",
+            "message 107 arrived instead of message 7",
             "{error:?}"
         );
     }

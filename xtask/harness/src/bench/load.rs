@@ -13,6 +13,9 @@ pub(super) const FILTER: &str = "bench/#";
 /// measured as well.
 const IN_FLIGHT: u64 = 1_000;
 
+/// The least number of topics. With one topic, each table of topics would always be in the cache of the CPU.
+const TOPICS: u16 = 100;
+
 /// The brokers on both sides of a contender.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(super) enum BrokerKind {
@@ -40,6 +43,8 @@ pub(super) struct Load {
     pub(super) routes: u16,
     /// The number of bindings of each route. Each has its own destination session.
     pub(super) fan_out: u8,
+    /// Whether the payloads are JSON, and each route has a filter and a transform.
+    pub(super) steps: bool,
 }
 
 impl Load {
@@ -53,7 +58,19 @@ impl Load {
         brokers: BrokerKind::Mosquitto,
         routes: 1,
         fan_out: 1,
+        steps: false,
     };
+
+    /// The number of topics. The messages take them in turn.
+    pub(super) fn topics(&self) -> u16 {
+        TOPICS.next_multiple_of(self.routes)
+    }
+
+    /// The topic with this index. The topics belong to the routes in turn.
+    pub(super) fn topic(&self, index: u16) -> String {
+        let (route, press) = (index % self.routes, index / self.routes);
+        format!("bench/plant-{route:04}/press-{press:02}/temperature")
+    }
 
     /// How many messages are between publisher and receiver at least, until the last one is
     /// published. This is at least two windows, because one window may be full at the destination
@@ -73,11 +90,6 @@ impl Load {
 /// The topic filter of a route.
 pub(super) fn filter_of(route: u16) -> String {
     format!("bench/plant-{route:04}/#")
-}
-
-/// The topic of the messages of a route.
-pub(super) fn topic_of(route: u16) -> String {
-    format!("bench/plant-{route:04}/press-12/temperature")
 }
 
 /// Reads a round trip from the command line: `100ms`, or `1s`.

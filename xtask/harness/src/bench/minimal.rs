@@ -1,7 +1,7 @@
 //! Two brokers that cost nearly nothing, so that a run shows the limit of the contender.
 //!
 //! Both are one thread. The source grants every subscription, and makes the messages itself. The
-//! destination acknowledges each message, and checks that the messages of each route arrive once
+//! destination acknowledges each message, and checks that the messages of each topic arrive once
 //! and in order on each connection. Neither keeps a session or matches a topic filter.
 
 use std::io::{self, ErrorKind};
@@ -18,7 +18,7 @@ use rustix::io::retry_on_intr;
 
 use super::client::{interest, write_some};
 use super::load::Load;
-use super::message::{MessageFormat, Timings};
+use super::message::{ExpectedOrder, MessageFormat, Timings};
 use super::passage::Passage;
 
 /// The most bytes that are encoded before the socket accepts them.
@@ -60,8 +60,7 @@ struct BrokerClient {
     output: Vec<u8>,
     /// How many messages the client has not acknowledged.
     unacknowledged: u16,
-    /// For each route, the number of its next message.
-    expected: Vec<u64>,
+    order: ExpectedOrder,
 }
 
 struct BrokerRun {
@@ -225,7 +224,7 @@ impl BrokerThread {
                 input: Passage::new(),
                 output: Vec::new(),
                 unacknowledged: 0,
-                expected: (0..self.load.routes.into()).collect(),
+                order: ExpectedOrder::new(self.load),
             });
         }
         Ok(())
@@ -253,14 +252,7 @@ impl BrokerClient {
                 }
                 0x32 if !self.is_at_source => {
                     let message = format.read(body)?;
-                    let expected = self.expected.get_mut(format.route_of(message.number));
-                    let expected = expected.context("a message of no route")?;
-                    ensure!(
-                        message.number == *expected,
-                        "message {} arrived instead of message {expected}",
-                        message.number
-                    );
-                    *expected += u64::from(load.routes);
+                    self.order.check(message.number)?;
                     let (run, now) = run.as_mut().zip(now).context("a message between runs")?;
                     let latency = now.saturating_sub(message.published);
                     run.timings.latencies.push(latency);
@@ -337,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_out_of_the_order_of_its_route_fails_the_run() {
+    fn a_message_out_of_the_order_of_its_topic_fails_the_run() {
         let brokers = MinimalBrokers::start(LOAD).unwrap();
         let source = connect(brokers.source_port, RawConnect::default()).unwrap();
         subscribe(&source, ProtocolLevel::V5).unwrap();
@@ -346,11 +338,14 @@ mod tests {
         // The run has begun when the source sends.
         source.peek(&mut [0]).unwrap();
         let (format, mut packets) = (MessageFormat::new(LOAD, ProtocolLevel::V5), Vec::new());
-        for number in [1, 0, 15] {
+        for number in [1, 0, 211] {
             format.put(number, Duration::ZERO, &mut packets);
         }
         write_some(&destination, &packets).unwrap();
         let error = run.join().unwrap().unwrap_err();
-        assert_eq!(error.to_string(), "message 15 arrived instead of message 8");
+        assert_eq!(
+            error.to_string(),
+            "message 211 arrived instead of message 106"
+        );
     }
 }

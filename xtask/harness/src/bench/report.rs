@@ -13,7 +13,7 @@ use super::stats::{Spread, grouped};
 /// A column: its title with the unit, its key in JSON, its decimals, and how to get its value.
 type Column = (&'static str, &'static str, usize, fn(&Figures) -> f64);
 
-const COLUMNS: [Column; 10] = [
+const COLUMNS: [Column; 11] = [
     ("messages/s", "messages_per_second", 0, |f| f.rate),
     ("CPU µs/message", "cpu_us_per_message", 2, |f| f.cpu),
     ("switches/message", "context_switches_per_message", 2, |f| {
@@ -27,6 +27,9 @@ const COLUMNS: [Column; 10] = [
     ("p50 ms", "latency_p50_ms", 2, |f| f.latency_p50),
     ("p99 ms", "latency_p99_ms", 2, |f| f.latency_p99),
     ("start ms", "start_cpu_ms", 0, |f| f.start),
+    ("afterwards MiB", "memory_afterwards_mib", 0, |f| {
+        f.memory_after
+    }),
     ELSEWHERE,
 ];
 const ELSEWHERE: Column = ("elsewhere %", "cpu_elsewhere_percent", 0, |f| f.elsewhere);
@@ -47,7 +50,7 @@ const BASES: [(Contender, &str); 3] = [
 pub(super) const NOTES: &str = "
 The numbers are the median (min–max) of all rounds. A ratio compares two contenders in the same round.
 CPU (user and kernel time) and context switches are only those of the contender. Every message arrived
-once and in order.
+once, and in the order of its topic.
 p50, p99: the time from publishing to arrival. Without --rate, it is mostly the wait in a full window.
 start ms: the CPU time of the contender until it is ready.
 brokers µs: the CPU time per message of the two brokers together. If it is the same for all contenders,
@@ -64,7 +67,7 @@ after that. outbox has every message on disk (fdatasync) before it acknowledges.
 pub(super) struct Report {
     load: Load,
     /// The name of the brokers.
-    broker: String,
+    pub(super) broker: String,
     runs: Vec<(Entrant, Vec<Figures>)>,
 }
 
@@ -147,6 +150,9 @@ impl Report {
         if (routes, fan_out) != (1, 1) {
             let _ = write!(text, "routes: {routes}, bindings of each: {fan_out}, ");
         }
+        if self.load.steps {
+            text += "a filter and a transform, ";
+        }
         if !round_trip.is_zero() {
             let _ = write!(text, "{round_trip:?} to the destination and back, ");
         }
@@ -200,6 +206,7 @@ impl Report {
             "machine": machine(),
             "routes": self.load.routes,
             "fan_out": self.load.fan_out,
+            "steps": self.load.steps,
             "brokers": self.broker,
             "contenders": contenders.collect::<Value>(),
         })
@@ -311,6 +318,7 @@ mod tests {
             switches: cpu / 100.0,
             disk: 300.0,
             memory: 12.0,
+            memory_after: 10.0,
             latency_p50: 0.1,
             latency_p99: 0.5,
             start: 20.0,

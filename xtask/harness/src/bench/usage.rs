@@ -28,6 +28,8 @@ pub(super) struct Usage {
     pub(super) switches: u64,
     /// The largest memory use, in bytes.
     pub(super) peak_memory: u64,
+    /// The present memory use, in bytes.
+    pub(super) memory: u64,
 }
 
 impl Usage {
@@ -41,6 +43,7 @@ impl Usage {
             disk_bytes: field(&io, "write_bytes:").context("no write_bytes")?,
             switches: switches_of(pid)?,
             peak_memory: 1024 * field(&status, "VmHWM:").context("no VmHWM")?,
+            memory: 1024 * field(&status, "VmRSS:").context("no VmRSS")?,
         })
     }
 
