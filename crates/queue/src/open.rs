@@ -69,6 +69,7 @@ pub(crate) fn open(
         shared: Arc::new(JournalShared::new(found.index, disk, layout, options)),
         active,
         next_seq: found.next_seq,
+        is_outdated: found.is_outdated,
     };
     Ok((opened, lock, report))
 }

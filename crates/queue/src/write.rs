@@ -83,6 +83,8 @@ pub(crate) struct RecoveredJournal {
     pub(crate) active: Option<ActiveSegment>,
     /// The number of the next record.
     pub(crate) next_seq: u64,
+    /// Whether the last segment has an older version of the format.
+    pub(crate) is_outdated: bool,
 }
 
 impl JournalWriter {
@@ -91,13 +93,14 @@ impl JournalWriter {
             shared,
             active,
             next_seq,
+            is_outdated,
         } = opened;
         let reserve = SpaceReserve::new(
             shared.disk.clone(),
             shared.layout.reserve(),
             shared.options.reserve_bytes,
         );
-        Self {
+        let mut writer = Self {
             fetcher: FrameFetcher::new(shared.disk.clone(), shared.layout.clone()),
             options: shared.options,
             budget: None,
@@ -112,7 +115,13 @@ impl JournalWriter {
             retained: RetainedFile::default(),
             now: Duration::ZERO,
             buffers: Vec::new(),
+        };
+        if is_outdated {
+            // A new segment keeps older programs away from the whole folder, also from its trail.
+            // If this fails, the first write tries again and reports the error.
+            let _ = writer.begin_segment();
         }
+        writer
     }
 
     /// Runs until the journal closes and all earlier requests are written.

@@ -11,7 +11,7 @@ use bridge_core::codec::ByteReader;
 /// The first bytes of every segment.
 pub(crate) const MAGIC: [u8; 8] = *b"BRDGJRNL";
 /// The version that this code writes, and the newest that it can read.
-pub(crate) const VERSION: u16 = 3;
+pub(crate) const VERSION: u16 = 4;
 /// The length of one copy of the header.
 pub(crate) const HEADER: usize = 38;
 /// The offset of the second copy of the header.
@@ -80,6 +80,13 @@ impl SegmentHeader {
         area.extend_from_slice(&copy);
         area.resize(FRAMES_AT, 0);
         area
+    }
+
+    /// Whether a segment that has this header and begins with `bytes` has an older [`VERSION`].
+    pub(crate) fn is_outdated_in(&self, bytes: &[u8]) -> bool {
+        let current = self.encode();
+        let second = bytes.get(SECOND_HEADER_AT..).unwrap_or_default();
+        !bytes.starts_with(&current) && !second.starts_with(&current)
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, HeaderError> {

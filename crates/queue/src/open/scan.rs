@@ -36,6 +36,8 @@ pub(crate) struct RecoveryScan {
     pub(crate) records: u64,
     /// The end of the last segment, if more may be written there.
     pub(crate) tail: Option<SegmentTail>,
+    /// Whether the last segment has an older version of the format. It is not continued.
+    pub(crate) is_outdated: bool,
     /// Data that may be only in the memory of the operating system.
     pub(crate) uncommitted: Option<UncommittedTail>,
     pub(crate) findings: Vec<ScanFinding>,
@@ -373,8 +375,9 @@ fn read_segment(
                 first_seq: header.first_seq,
                 range: start as u64..len,
             });
+            scan.is_outdated = file.is_outdated;
             // Do not continue this segment if a lost segment may have used the following numbers.
-            let goes_on = scan.next_seq == end;
+            let goes_on = scan.next_seq == end && !scan.is_outdated;
             scan.tail = clean_end.filter(|_| goes_on).map(|len| SegmentTail {
                 first_seq: header.first_seq,
                 salt: header.salt,
@@ -404,7 +407,10 @@ impl RecoveryScan {
     /// deleted. Otherwise the segment may come from somewhere else and may be the only copy, so it
     /// is set aside.
     fn handle_unlisted(&mut self, unlisted: Vec<SegmentFile>) {
-        for SegmentFile { path, len, header } in unlisted {
+        for SegmentFile {
+            path, len, header, ..
+        } in unlisted
+        {
             if self.retired.contains(&header.first_seq) {
                 self.retired_files.push(path);
             } else {

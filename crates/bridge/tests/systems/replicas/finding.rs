@@ -200,8 +200,6 @@ async fn an_older_database_is_upgraded_and_the_retention_deletes_chains_of_gone_
         .await;
     let recent = group.find(1, "since=0s").await;
     assert!(recent.gaps.contains("not all replicas"), "{recent:?}");
-    let version = group.database.sql("SELECT version FROM bridge_schema");
-    assert_eq!(version.await, "1", "older replicas can still start");
     group.remove(0).await;
     group.until_found(1, "since=0s", 0).await;
     group

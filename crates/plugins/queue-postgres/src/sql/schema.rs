@@ -11,13 +11,14 @@ use super::{BEGIN, one, progress};
 const LOCK_SCHEMA: &str = "SELECT pg_advisory_xact_lock(x'7175657565'::bigint)";
 const SCHEMA: &str = include_str!("schema.sql");
 const TRAIL_SCHEMA: &str = include_str!("trail.sql");
-/// The version of the tables.
-const VERSION: i32 = 1;
+/// The version of the tables and of their content. Version 1 has the same tables, but its programs
+/// cannot read the present state of steps, trail and archive.
+const VERSION: i32 = 2;
 
 const ALL: TableRights = TableRights::Of("SELECT, INSERT, UPDATE, DELETE");
 /// What a replica needs, beside the right to create tables.
 const RIGHTS: [(&str, TableRights); 11] = [
-    ("bridge_schema", TableRights::Of("SELECT")),
+    ("bridge_schema", TableRights::Of("SELECT, UPDATE")),
     ("bridge_message", TableRights::Owner),
     ("bridge_done", TableRights::Owner),
     ("bridge_block", ALL),
@@ -64,7 +65,8 @@ pub(super) async fn prepare_for_owner(client: &Connection) -> Result<(), Connect
     create(client, true).await
 }
 
-/// Only an owner makes `bridge_progress`: a reader does not need it, and may lack the right.
+/// Only an owner raises the version and makes `bridge_progress`: a reader needs neither, and may lack
+/// the right.
 async fn create(client: &Connection, for_owner: bool) -> Result<(), ConnectError> {
     let made = async {
         client.begin(BEGIN).await?;
@@ -73,11 +75,15 @@ async fn create(client: &Connection, for_owner: bool) -> Result<(), ConnectError
             client.batch_execute(SCHEMA).await?;
         }
         let version = version(client).await?;
-        if version == Some(VERSION) && !client.has_table("bridge_trail").await? {
+        if is_known(version) && !client.has_table("bridge_trail").await? {
             client.batch_execute(TRAIL_SCHEMA).await?;
         }
-        if version == Some(VERSION) && for_owner && !client.has_table("bridge_progress").await? {
+        if is_known(version) && for_owner && !client.has_table("bridge_progress").await? {
             client.batch_execute(progress::CREATE_TABLE).await?;
+        }
+        if is_known(version) && for_owner && version != Some(VERSION) {
+            let raise = format!("UPDATE bridge_schema SET version = {VERSION}");
+            client.batch_execute(&raise).await?;
         }
         client.batch_execute("COMMIT").await?;
         Ok::<_, Error>(version)
@@ -104,8 +110,12 @@ async fn version(client: &Connection) -> Result<Option<i32>, Error> {
     one(&client.query_typed(query, &[]).await?, 0)
 }
 
+const fn is_known(version: Option<i32>) -> bool {
+    matches!(version, Some(1..=VERSION))
+}
+
 fn check_version(version: Option<i32>) -> Result<(), ConnectError> {
-    if version == Some(VERSION) {
+    if is_known(version) {
         return Ok(());
     }
     Err(ConnectError::Unusable {

@@ -19,6 +19,8 @@ pub(super) struct SegmentFile {
     pub(super) path: PathBuf,
     pub(super) len: u64,
     pub(super) header: SegmentHeader,
+    /// Whether it has an older version of the format.
+    pub(super) is_outdated: bool,
 }
 
 /// Opens all segment files and sorts them by the numbers in their headers.
@@ -99,7 +101,12 @@ pub(super) fn open_all(
             );
             scan.renames.push((path.clone(), right));
         }
-        files.push(SegmentFile { path, len, header });
+        files.push(SegmentFile {
+            path,
+            len,
+            header,
+            is_outdated: header.is_outdated_in(&bytes),
+        });
     }
     files.sort_by_key(|file| file.header.first_seq);
     quarantine_duplicates(&mut files, scan);

@@ -282,16 +282,35 @@ fn a_segment_that_was_cut_off_between_two_records_is_noticed() {
     assert_eq!((again.new_damage(), again.lost_records()), (0, 0));
 }
 
-#[test]
-fn a_newer_format_is_refused_and_left_alone() {
-    let (disk, path, mut bytes, _) = ten();
+fn set_version(bytes: &mut [u8], version: u16) {
     for at in [0, SECOND_HEADER_AT] {
         let header = &mut bytes[at..at + crate::format::segment::HEADER];
-        header[8..10].copy_from_slice(&(VERSION + 1).to_le_bytes());
+        header[8..10].copy_from_slice(&version.to_le_bytes());
         let end = header.len() - 4;
         let crc = crc32c::crc32c(&header[..end]);
         header[end..].copy_from_slice(&crc.to_le_bytes());
     }
+}
+
+#[test]
+fn an_older_format_is_read_and_gets_a_segment_that_older_programs_refuse() {
+    let (disk, path, mut bytes, _) = ten();
+    set_version(&mut bytes, VERSION - 1);
+    disk.put(&path, bytes);
+    for _ in 0..2 {
+        let (journal, report) = open(&disk);
+        assert!(report.damage.is_empty(), "{report:?}");
+        assert_eq!(numbers(&journal, 0, View::Queue), Vec::from_iter(0..10));
+        drop(journal);
+        let versions = segments(&disk).into_values().map(|it| u16::from(it[8]));
+        assert_eq!(versions.collect::<Vec<_>>(), [VERSION - 1, VERSION]);
+    }
+}
+
+#[test]
+fn a_newer_format_is_refused_and_left_alone() {
+    let (disk, path, mut bytes, _) = ten();
+    set_version(&mut bytes, VERSION + 1);
     disk.put(&path, bytes.clone());
     let error = try_open(&disk).unwrap_err();
     assert!(
