@@ -28,7 +28,7 @@ jobs:
       - name: The programs for ARM read the data folder of this release
         run: |
           for pair in arm:armv7-unknown-linux-musleabihf aarch64:aarch64-unknown-linux-musl; do
-            "qemu-${pair%:*}" "target/${pair#*:}/dist/mqtt-bridge" journal verify --data-dir "crates/bridge/tests/releases/${GITHUB_REF_NAME#v}"
+            "qemu-${pair%:*}" "target/${pair#*:}/dist/mqtt-bridge" journal verify --data-dir "crates/bridge/tests/releases/${GITHUB_REF_NAME#v}/alarms"
           done
       - run: mdbook build docs --dest-dir "$PWD/target/book"
       - uses: actions/upload-artifact@v4

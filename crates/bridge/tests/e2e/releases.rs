@@ -1,5 +1,7 @@
-//! Data folders of earlier releases: this version delivers their messages, and reads their archive, their
-//! trail and the state of their steps.
+//! Data folders and databases of earlier releases: this version delivers their messages, and reads their
+//! archive, their trail and the state of their steps.
+
+mod windows;
 
 use std::env;
 use std::fs;
@@ -7,7 +9,9 @@ use std::path::{Path, PathBuf};
 
 use bridge_testkit::{Installation, Mosquitto, RawPublish, TestConfig};
 
-use crate::setup::{BRIDGE, TIMEOUT, asked, publish, said, subscriber, until, until_queued};
+use crate::setup::{
+    BRIDGE, TIMEOUT, asked, publish, said, subscriber, tested_program, until, until_queued,
+};
 
 /// Each folder in it has the name of a release.
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/releases");
@@ -28,25 +32,33 @@ fn copy(from: &Path, to: &Path) {
         let target = to.join(entry.file_name().unwrap());
         if entry.is_dir() {
             copy(&entry, &target);
-        } else if entry.file_name().unwrap() != "reserve" {
+        } else if entry.ends_with("lock") {
+            // Its text has the name of the host.
+            fs::write(&target, "").unwrap();
+        } else if !entry.ends_with("reserve") {
             fs::copy(&entry, &target).unwrap();
         }
     }
 }
 
-#[tokio::test]
-async fn the_data_of_earlier_releases_is_read_and_delivered() {
+/// The folder of each release.
+fn releases() -> Vec<PathBuf> {
     let releases: Vec<PathBuf> = fs::read_dir(FOLDER)
         .unwrap()
         .map(|entry| entry.unwrap().path())
         .collect();
     assert!(!releases.is_empty());
-    for release in releases {
+    releases
+}
+
+#[tokio::test]
+async fn the_data_of_earlier_releases_is_read_and_delivered() {
+    for release in releases() {
         let source = Mosquitto::start().await;
         let destination = Mosquitto::start().await;
         let mut arrivals = subscriber(destination.port()).await;
         let installation = Installation::new(&with_alarms(&source, &destination));
-        copy(&release, &installation.data_dir());
+        copy(&release.join("alarms"), &installation.data_dir());
 
         // It fails if there is damage.
         said(&installation, "journal verify DATA").await;
@@ -81,12 +93,19 @@ async fn the_data_of_earlier_releases_is_read_and_delivered() {
     }
 }
 
-/// `cargo xtask release` runs it: writes the data folder of the release `RELEASE`, in which two
-/// messages wait, one is deferred and one is a dead letter.
+/// `cargo xtask release` runs it: writes the data of the release `RELEASE`. `BRIDGE_PROGRAM` may name
+/// the program of that release.
 #[tokio::test]
-#[ignore = "a tool: it writes a data folder for the test above"]
+#[ignore = "a tool: it writes the data for the other tests of this module"]
 async fn keep_the_data_of_this_release() {
-    let release = env::var("RELEASE").expect("RELEASE names the version");
+    let release = Path::new(FOLDER).join(env::var("RELEASE").expect("RELEASE names the version"));
+    assert!(!release.exists(), "remove {} first", release.display());
+    keep_alarms(&release.join("alarms")).await;
+    windows::keep(&release).await;
+}
+
+/// Writes a data folder in which two messages wait, one is deferred and one is a dead letter.
+async fn keep_alarms(folder: &Path) {
     let source = Mosquitto::start().await;
     let acl = "topic write first\ntopic write second\ntopic read #\n";
     let mut destination = Mosquitto::builder().acl(acl).start().await;
@@ -99,7 +118,7 @@ async fn keep_the_data_of_this_release() {
     };
     let installation = Installation::new(&config("1s"));
     let later = config("1h");
-    let mut bridge = installation.bridge(BRIDGE).start().await;
+    let mut bridge = installation.bridge(tested_program()).start().await;
     publish(source.port(), [RawPublish::new("dead", "4710")]).await;
     until(&bridge, "it is a dead letter", |ledger| {
         ledger.dead_letters == 1
@@ -122,5 +141,5 @@ async fn keep_the_data_of_this_release() {
     until_queued(&bridge, 2).await;
     bridge.sigterm();
     assert!(bridge.wait().await.success());
-    copy(&installation.data_dir(), &Path::new(FOLDER).join(release));
+    copy(&installation.data_dir(), folder);
 }

@@ -176,6 +176,21 @@ impl Postgres {
         .await;
     }
 
+    /// The whole database as statements for [`Postgres::sql`].
+    pub async fn dump(&self) -> String {
+        let dump = self
+            .run_client("pg_dump", Self::DATABASE, &[], "--inserts")
+            .await;
+        // Leave out comments, commands of psql, and settings that other versions may not know.
+        let is_needed = |line: &&str| {
+            !line.is_empty() && !["--", "\\", "SET "].iter().any(|it| line.starts_with(it))
+        };
+        dump.lines()
+            .filter(is_needed)
+            .flat_map(|line| [line, "\n"])
+            .collect()
+    }
+
     /// Replaces the database with its backup. Clients lose their connections.
     pub async fn restore(&self) {
         let (user, database) = (Self::USER, Self::DATABASE);
