@@ -3,22 +3,30 @@
 mod changes;
 
 use std::fs;
+use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
 use serde_json::Value;
 
 use self::changes::breaking;
+use crate::setup::{self, Consent};
 use crate::step::{Report, TaskStep, output, root};
 
-/// The descriptions of what users and their programs rely on.
-const DESCRIPTIONS: [&str; 2] = ["spec/openapi.yaml", "spec/configuration.json"];
-/// The files that name the version of the image.
-const WITH_IMAGE: [&str; 4] = [
-    "Dockerfile",
-    "docker-compose.yml",
-    "config/helm/bridge/values.yaml",
-    "docs/src/kubernetes.md",
+/// The descriptions of what users and their programs rely on, in the folder `spec`.
+const DESCRIPTIONS: [&str; 2] = [API, "configuration.json"];
+const API: &str = "openapi.yaml";
+/// This folder in `spec` has the descriptions of the last release.
+const RELEASED: &str = "released";
+/// The files that name the version, each with the text before the version.
+const WITH_VERSION: [(&str, &str); 7] = [
+    ("Cargo.toml", "\nversion = \""),
+    ("Dockerfile", "mqtt-bridge:"),
+    ("docker-compose.yml", "mqtt-bridge:"),
+    ("config/helm/bridge/Chart.yaml", "\nversion: \""),
+    ("config/helm/bridge/Chart.yaml", "\nappVersion: \""),
+    ("config/helm/bridge/values.yaml", "mqtt-bridge:"),
+    ("docs/src/kubernetes.md", "mqtt-bridge:"),
 ];
 const UNRELEASED: &str = "## Unreleased\n";
 
@@ -69,45 +77,8 @@ impl Version {
 
 pub(crate) fn run(args: &ReleaseArgs) -> Result<()> {
     let version = args.version;
-    ensure!(
-        git("status --porcelain")?.is_empty(),
-        "commit or remove your changes first"
-    );
-    let releases = git("tag --list v*")?;
-    let last = releases
-        .lines()
-        .filter_map(|tag| tag.strip_prefix('v')?.parse::<Version>().ok())
-        .max();
-    if let Some(last) = last {
-        ensure!(
-            version > last,
-            "{version} is not newer than the last release, {last}"
-        );
-        let mut broken = Vec::new();
-        for path in DESCRIPTIONS {
-            let old = git(&format!("show v{last}:{path}"))?;
-            let new = fs::read_to_string(root().join(path))?;
-            // JSON is YAML too.
-            let (old, new): (Value, Value) =
-                (serde_saphyr::from_str(&old)?, serde_saphyr::from_str(&new)?);
-            broken.extend(
-                breaking(&old, &new)
-                    .into_iter()
-                    .map(|place| format!("{path}: {place}")),
-            );
-        }
-        if !broken.is_empty() {
-            println!(
-                "These changes break what {last} promises:\n  {}",
-                broken.join("\n  ")
-            );
-            let needed = last.next_breaking();
-            ensure!(
-                version >= needed,
-                "with these changes, the version has to be {needed} or higher"
-            );
-        }
-    }
+    let spec = root().join("spec");
+    check_compatibility(&spec, version)?;
     let changelog = fs::read_to_string(root().join("CHANGELOG.md"))?;
     let changelog = with_heading(&changelog, version, git("log -1 --format=%cs")?.trim())?;
     if args.dry_run {
@@ -115,36 +86,30 @@ pub(crate) fn run(args: &ReleaseArgs) -> Result<()> {
         return Ok(());
     }
 
+    ensure!(
+        git("status --porcelain")?.is_empty(),
+        "commit or remove your changes first"
+    );
+    setup::require(&setup::everything(), Consent::Ask)?;
     println!(
         "if a step fails, take back the changes with\n  \
          git restore . && git clean -fd crates/bridge/tests/releases"
     );
-    let manifest = fs::read_to_string(root().join("Cargo.toml"))?;
-    let current = format!("version = \"{}\"", env!("CARGO_PKG_VERSION"));
-    let manifest = manifest.replacen(&current, &format!("version = \"{version}\""), 1);
-    fs::write(root().join("Cargo.toml"), manifest)?;
     fs::write(root().join("CHANGELOG.md"), changelog)?;
-    let (old, new) = (env!("CARGO_PKG_VERSION"), version.to_string());
-    for path in WITH_IMAGE {
-        let text = fs::read_to_string(root().join(path))?;
-        let text = text.replace(&format!("mqtt-bridge:{old}"), &format!("mqtt-bridge:{new}"));
-        fs::write(root().join(path), text)?;
+    for (path, before) in WITH_VERSION {
+        fs::write(root().join(path), with_version(path, before, version)?)?;
     }
-    let chart = root().join("config/helm/bridge/Chart.yaml");
-    fs::write(&chart, fs::read_to_string(&chart)?.replace(old, &new))?;
     let mut report = Report::new(false);
-    // This also writes the new version into Cargo.lock.
-    report.run(TaskStep::cargo("build", "build --package bridge"))?;
+    for manifest in ["Cargo.toml", "fuzz/Cargo.toml"] {
+        let update = TaskStep::cargo("lock file", "update --workspace --manifest-path");
+        report.run(update.args([manifest]))?;
+    }
     // The description of the API has the version.
     report.run(TaskStep::cargo("descriptions", "xtask spec"))?;
-    // Later versions have to read the data of this one.
-    report.run(
-        TaskStep::cargo(
-            "data folder",
-            "test -p bridge --test e2e keep_the_data -- --ignored",
-        )
-        .env("RELEASE", &new),
-    )?;
+    keep_descriptions(&spec)?;
+    // Later versions have to read the data of this one. The gate uses the same build.
+    let keep = "test --workspace --all-features --locked --test e2e keep_the_data -- --ignored";
+    report.run(TaskStep::cargo("data", keep).env("RELEASE", &version.to_string()))?;
     report.run(TaskStep::new("gate", "bash", ".ci/run"))?;
     report.run(TaskStep::cargo("long suite", "xtask long"))?;
     git("add --all")?;
@@ -160,6 +125,73 @@ pub(crate) fn run(args: &ReleaseArgs) -> Result<()> {
         "v{version} is tagged. Next: `cargo xtask dist --try`, then push the branch and the tag"
     );
     report.finish()
+}
+
+/// Prints the changes that break the last release, and checks that `version` allows them.
+fn check_compatibility(spec: &Path, version: Version) -> Result<()> {
+    let released = spec.join(RELEASED);
+    let last = version_in(&released)?;
+    ensure!(
+        version > last,
+        "{version} is not newer than the last release, {last}"
+    );
+    let mut broken = Vec::new();
+    for name in DESCRIPTIONS {
+        let places = breaking(&read(&released.join(name))?, &read(&spec.join(name))?);
+        broken.extend(places.iter().map(|place| format!("{name}: {place}")));
+    }
+    if !broken.is_empty() {
+        println!(
+            "These changes break what {last} promises:\n  {}",
+            broken.join("\n  ")
+        );
+        let needed = last.next_breaking();
+        ensure!(
+            version >= needed,
+            "with these changes, the version has to be {needed} or higher"
+        );
+    }
+    Ok(())
+}
+
+/// The version that the descriptions in `folder` describe.
+fn version_in(folder: &Path) -> Result<Version> {
+    let path = folder.join(API);
+    let api = read(&path)?;
+    let version = api.pointer("/info/version").and_then(Value::as_str);
+    let version = version.unwrap_or_default().parse::<Version>();
+    version.with_context(|| format!("correct `info.version` in {}", path.display()))
+}
+
+fn read(description: &Path) -> Result<Value> {
+    let remedy = || {
+        format!(
+            "cannot read {}; restore it from the repository",
+            description.display()
+        )
+    };
+    let text = fs::read_to_string(description).with_context(remedy)?;
+    // JSON is YAML too.
+    serde_saphyr::from_str(&text).with_context(remedy)
+}
+
+/// Makes the present descriptions those of the last release.
+fn keep_descriptions(spec: &Path) -> Result<()> {
+    for name in DESCRIPTIONS {
+        fs::copy(spec.join(name), spec.join(RELEASED).join(name))?;
+    }
+    Ok(())
+}
+
+/// The text of a file, with `version` in place of the present version behind `before`.
+fn with_version(path: &str, before: &str, version: Version) -> Result<String> {
+    let text = fs::read_to_string(root().join(path))?;
+    let old = format!("{before}{}", env!("CARGO_PKG_VERSION"));
+    ensure!(
+        text.contains(&old),
+        "{path} does not contain {old:?}; correct the file, or `WITH_VERSION`"
+    );
+    Ok(text.replace(&old, &format!("{before}{version}")))
 }
 
 /// The changelog, in which the changes so far belong to `version`.
@@ -186,4 +218,64 @@ fn run_git(arguments: &[&str]) -> Result<String> {
     let mut command = Command::new("git");
     let output = output(command.args(arguments).current_dir(root()))?;
     Ok(String::from_utf8(output.stdout)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn describe(spec: &Path, version: &str, field: &str) {
+        fs::write(spec.join(API), format!("info: {{ version: '{version}' }}")).unwrap();
+        let schema = serde_json::json!({ "properties": { field: {} } });
+        fs::write(spec.join("configuration.json"), schema.to_string()).unwrap();
+    }
+
+    /// A folder `spec` just after the release 0.1.0.
+    fn released() -> tempfile::TempDir {
+        let spec = tempfile::tempdir().unwrap();
+        fs::create_dir(spec.path().join(RELEASED)).unwrap();
+        describe(spec.path(), "0.1.0", "old");
+        keep_descriptions(spec.path()).unwrap();
+        spec
+    }
+
+    #[test]
+    fn a_change_that_breaks_the_last_release_needs_a_new_minor_version() {
+        let spec = released();
+        let allows = |version| check_compatibility(spec.path(), Version(version)).is_ok();
+        assert!(!allows([0, 1, 0]) && allows([0, 1, 1]));
+        describe(spec.path(), "0.2.0", "new");
+        assert!(!allows([0, 1, 1]) && allows([0, 2, 0]));
+        keep_descriptions(spec.path()).unwrap();
+        assert!(!allows([0, 2, 0]) && allows([0, 2, 1]));
+    }
+
+    #[test]
+    fn a_missing_description_of_the_last_release_is_an_error() {
+        for name in DESCRIPTIONS {
+            let spec = released();
+            fs::remove_file(spec.path().join(RELEASED).join(name)).unwrap();
+            let error = check_compatibility(spec.path(), Version([1, 0, 0])).unwrap_err();
+            assert!(error.to_string().contains(name), "{error}");
+        }
+    }
+
+    #[test]
+    fn the_repository_has_the_descriptions_and_the_data_of_the_last_release() {
+        let last = version_in(&root().join("spec").join(RELEASED)).unwrap();
+        assert_eq!(last.to_string(), env!("CARGO_PKG_VERSION"));
+        assert!(
+            root()
+                .join(format!("crates/bridge/tests/releases/{last}"))
+                .is_dir()
+        );
+    }
+
+    #[test]
+    fn each_file_with_the_version_gets_the_new_one() {
+        for (path, before) in WITH_VERSION {
+            let text = with_version(path, before, Version([98, 7, 6])).unwrap();
+            assert!(text.contains("98.7.6"), "{path}");
+        }
+    }
 }

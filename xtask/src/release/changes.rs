@@ -6,13 +6,14 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value};
 
 /// The texts for people in a description. They may change at any time.
-const TEXTS: [&str; 6] = [
+const TEXTS: [&str; 7] = [
     "description",
     "summary",
     "title",
     "example",
     "default",
     "version",
+    "x-removed",
 ];
 
 /// The places at which `new` no longer allows something that `old` promises: a removed field, call
@@ -39,15 +40,17 @@ impl Comparison {
             (Value::Object(old), Value::Object(new)) => self.compare_objects(old, new, place),
             (Value::Array(old), Value::Array(new)) => {
                 for (at, value) in old.iter().enumerate() {
-                    // Parameters have names; other objects are told apart by their position.
-                    let same = match value.get("name") {
-                        Some(name) => new.iter().find(|new| new.get("name") == Some(name)),
-                        None if value.is_object() => new.get(at),
-                        None => new.iter().find(|new| *new == value),
+                    // Objects without a name are told apart by their position.
+                    let name = name_of(value);
+                    let same = match name {
+                        Some(_) => new.iter().find(|new| name_of(new) == name),
+                        None => new.get(at),
                     };
                     match same {
                         Some(new) => self.compare(value, new, &format!("{place}/{at}")),
-                        None => self.found.push(format!("{place}: {value} is gone")),
+                        None => self
+                            .found
+                            .push(format!("{place}: {} is gone", name.unwrap_or(value))),
                     }
                 }
             }
@@ -71,7 +74,8 @@ impl Comparison {
         for (key, value) in old.iter().filter(|(key, _)| counts(key)) {
             match new.get(key) {
                 Some(new) => self.compare(value, new, &format!("{place}/{key}")),
-                None if !has_names && is_limit(key) => {}
+                // A `$comment` has the range of a duration or a size.
+                None if !has_names && (is_limit(key) || key == "$comment") => {}
                 None => self.found.push(format!("{place}/{key} is gone")),
             }
         }
@@ -98,6 +102,14 @@ impl Comparison {
         let schema = place.strip_prefix("/components/schemas/");
         let schema = schema.and_then(|rest| rest.split('/').next());
         schema.is_some_and(|name| !self.requested.contains(name)) || place.contains("/responses/")
+    }
+}
+
+/// What identifies an item of a list: the name of a parameter, the value of a choice, or a plain value.
+fn name_of(item: &Value) -> Option<&Value> {
+    match item {
+        Value::Object(object) => object.get("name").or_else(|| object.get("const")),
+        plain => Some(plain),
     }
 }
 
@@ -189,6 +201,13 @@ mod tests {
                 ": `a` is required now",
             ]
         );
+    }
+
+    #[test]
+    fn a_choice_is_found_by_its_value_and_not_by_its_position() {
+        let old = json!({ "oneOf": [{ "const": "a" }, { "const": "b" }] });
+        let new = json!({ "oneOf": [{ "const": "b" }] });
+        assert_eq!(breaking(&old, &new), [r#"/oneOf: "a" is gone"#]);
     }
 
     #[test]
