@@ -1,5 +1,7 @@
 //! The checks of the gate that run no test.
 
+use std::fs;
+
 use anyhow::Result;
 
 use crate::setup::{self, BUILD, Consent, LINTS};
@@ -15,6 +17,12 @@ pub(crate) fn run() -> Result<()> {
     // Advisories change without a change here, and need the network: see CONTRIBUTING.md.
     let deny = "deny --locked check --hide-inclusion-graph --allow duplicate licenses bans sources";
     report.run(TaskStep::cargo("dependencies", deny))?;
+    // The result must not depend on other linters that happen to be installed, or on a folder `.git`.
+    let mut workflows = TaskStep::new("workflows", setup::actionlint(), "-shellcheck= -pyflakes=");
+    for file in fs::read_dir(root().join(".github/workflows"))? {
+        workflows = workflows.args([file?.path()]);
+    }
+    report.run(workflows)?;
     // In this folder, a link that leaves the book is dead, as on a web server.
     let book = root().join("target/site/bridge/book");
     report.run(TaskStep::new("book", "mdbook", "build docs --dest-dir").args([&book]))?;

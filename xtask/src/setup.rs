@@ -11,7 +11,8 @@ use anyhow::{Context, Result, bail};
 use bridge_test_programs::{NPM_PACKAGES, find_program, npm_folder};
 
 pub use self::requirements::{
-    BUILD, CONTAINERS, GATE, LINTS, LONG, PACKAGES, PODMAN, SCHEMATHESIS, schemathesis_folder,
+    BUILD, CONTAINERS, GATE, LINTS, LONG, PACKAGES, PODMAN, SCHEMATHESIS, actionlint,
+    schemathesis_folder,
 };
 use crate::step::{cargo, succeed, tools};
 

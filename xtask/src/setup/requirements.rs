@@ -348,7 +348,23 @@ pub const LINTS: &[Requirement] = &[
         is_met: || has("lychee"),
         only_for: None,
     },
+    Requirement {
+        name: "actionlint",
+        why: "it checks the GitHub workflows",
+        origin: Origin::Conda(actionlint_folder, &["actionlint=1.7"]),
+        is_met: || actionlint().is_file(),
+        only_for: None,
+    },
 ];
+
+fn actionlint_folder() -> PathBuf {
+    root().join("target/actionlint")
+}
+
+/// The program `actionlint`: the one in `PATH`, or else the one in `target`.
+pub fn actionlint() -> PathBuf {
+    find_program("actionlint").unwrap_or_else(|| actionlint_folder().join("bin/actionlint"))
+}
 
 /// For the steps of the long suite that try the admin API and the packages.
 pub const PACKAGES: &[Requirement] = &[
