@@ -76,6 +76,7 @@ impl Control {
     /// A failure of a single entry is part of its result. The whole call fails with:
     ///
     /// - [`ControlError::Stopping`] if the bridge is stopping.
+    /// - [`ControlError::NoSuchBinding`] if the filter names an unknown route or binding.
     /// - [`ControlError::TooMany`] if the call names more than [`MAX_PER_CALL`] entries.
     /// - [`ControlError::Busy`] if other running calls have selected too many entries.
     /// - [`ControlError::Store`] if the store cannot be read.
@@ -108,7 +109,10 @@ impl Control {
         let work = shared.clone();
         let asked = match &selection {
             Selection::Ids(ids) => ids.len(),
-            Selection::Matching { limit, .. } => *limit,
+            Selection::Matching { filter, limit } => {
+                shared.require_known(filter)?;
+                *limit
+            }
         };
         work.detached(asked, async move {
             let chosen = shared.select(&selection).await?;

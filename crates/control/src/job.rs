@@ -288,8 +288,8 @@ impl Control {
     ///
     /// # Errors
     ///
-    /// Returns [`ControlError::Busy`] if no further job may run, or [`ControlError::Stopping`] if
-    /// the bridge is stopping.
+    /// Returns [`ControlError::Busy`] if no further job may run, [`ControlError::NoSuchBinding`] if the
+    /// filter names an unknown route or binding, or [`ControlError::Stopping`] if the bridge is stopping.
     pub fn start_job(
         &self,
         kind: JobKind,
@@ -310,6 +310,7 @@ impl Control {
         observer: Arc<dyn JobObserver>,
     ) -> Result<JobStatus, ControlError> {
         let shared = self.running()?;
+        shared.require_known(&filter)?;
         let usage = |key| shared.runtime.store.usage(&key).dead_letters.entries;
         let task = JobTask::DeadLetters(kind, filter.clone());
         let job = JobStatus {

@@ -250,6 +250,20 @@ impl ControlShared {
         bindings
     }
 
+    /// Checks that the route and the binding of `filter` are in the configuration or in the store.
+    fn require_known(&self, filter: &DeadLetterFilter) -> Result<(), ControlError> {
+        let (topology, stored) = (
+            self.runtime.topology.current(),
+            self.runtime.store.bindings(),
+        );
+        let mut known = topology.bindings.keys().chain(&stored);
+        let is_named = filter.route.is_some() || filter.binding.is_some();
+        if is_named && !known.any(|key| filter.matches_binding(key)) {
+            return Err(ControlError::NoSuchBinding);
+        }
+        Ok(())
+    }
+
     /// Checks that messages are stored under `key`, and that the configuration has no such binding.
     fn require_unbound(&self, key: &BindingKey) -> Result<(), ControlError> {
         if self.runtime.topology.binding(key).is_some() {

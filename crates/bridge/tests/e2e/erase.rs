@@ -373,7 +373,7 @@ async fn a_delete_that_cannot_decide_about_a_message_is_no_success() {
     for (selection, failure) in [
         ("orders --where .customer==42", "original_missing 100"),
         ("t/1 --where .customer==42", "expression_failed"),
-        ("--binding typo", "binding_not_found"),
+        ("--binding typo", "no such binding"),
     ] {
         let words = format!("delete {selection} --yes");
         let said = command(&line.installation, &words.split(' ').collect::<Vec<_>>()).await;

@@ -157,12 +157,15 @@ impl DeleteWorker {
             return Err(ControlError::DeleteConflict);
         }
         let counts = self.count()?;
+        // The job fails only at its end: another replica may have the queue, or a killed job may have
+        // emptied it without a scrub.
+        let known = self.require_binding();
         self.change(|job| job.matched = counts.total());
         if dry_run {
             self.change(|job| (job.deleted, job.done) = (counts, counts.total()));
             self.count_at_peers()?;
             self.name_remains();
-            return Ok(());
+            return known;
         }
         self.erase_originals(false)?;
         // The entries that come from now on may have further originals.
@@ -189,7 +192,7 @@ impl DeleteWorker {
         });
         self.name_remains();
         self.change(|job| job.notes.extend(places.iter().flatten().cloned()));
-        archive.and(places.map(drop))
+        archive.and(places.map(drop)).and(known)
     }
 
     /// Finds the selected messages, and changes nothing.

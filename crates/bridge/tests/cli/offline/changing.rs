@@ -75,6 +75,11 @@ async fn dead_letters_are_redriven_and_deleted_while_no_bridge_runs() {
         ),
         ("delete alarms~cloud~9 --yes", 1, "1 not: not_found 1"),
         ("delete --state dead_letter --yes", 0, "0 of 0 deleted"),
+        ("delete --binding clout --yes", 1, "0 of 0 deleted"),
+        ("delete --binding clout --dry-run", 1, "no such binding"),
+        ("redrive --binding clout --yes", 1, "no such binding"),
+        ("redrive --route telemetri --dry-run", 1, "no such binding"),
+        ("redrive --binding levels --yes", 0, "0 of 0 moved"),
     ] {
         let answer = done(folder.path(), &[command]);
         let status = format!("exit status {code}");

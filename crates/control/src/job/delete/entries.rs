@@ -72,11 +72,7 @@ impl DeleteWorker {
     pub(super) fn count_entries(&mut self) -> Result<DeletedCounts, ControlError> {
         let (mut counts, mut undecided) = (DeletedCounts::default(), BTreeMap::new());
         let mut originals = Originals::default();
-        let (bindings, which) = (self.bindings(), &self.selection.filter.which);
-        let is_unknown = bindings.is_empty() && (which.route.is_some() || which.binding.is_some());
-        let why = "there is no such route or binding, and no queue of one; `mqtt-bridge status` lists them";
-        self.fail("binding_not_found", is_unknown.into(), why);
-        for key in bindings {
+        for key in self.bindings() {
             self.wait(self.shared.runtime.until_ended(&key))?;
             let usage = self.shared.runtime.store.usage(&key);
             self.change(|job| job.among += usage.waiting() + usage.dead_letters.entries);
@@ -173,6 +169,15 @@ impl DeleteWorker {
         let replicas = Vec::from_iter(replicas).join(", ");
         let why = format!("run the same delete at {replicas} too");
         self.fail("at_other_replica", count, &why);
+        Ok(())
+    }
+
+    /// Checks that the selected route or binding exists, or has a queue.
+    pub(super) fn require_binding(&self) -> Result<(), ControlError> {
+        let which = &self.selection.filter.which;
+        if (which.route.is_some() || which.binding.is_some()) && self.bindings().is_empty() {
+            return Err(ControlError::NoSuchBinding);
+        }
         Ok(())
     }
 
