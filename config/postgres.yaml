@@ -19,7 +19,7 @@ sessions:
 
 routes:
   readings:                             # sensors/boiler  {"value": 21.5, "time": 1700000000123}
-    from: { session: plant, topics: ["sensors/+"] }
+    from: { session: plant, topics: ["sensors/+"], retained_replays: skip }
     bindings:
       to-database:
         session: database

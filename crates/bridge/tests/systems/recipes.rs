@@ -215,6 +215,11 @@ async fn readings_become_rows_in_postgresql_and_a_bad_one_a_dead_letter() {
     // The database of the tests has another name.
     let text = text.replace(":5432/plant", ":5432/bridge");
     let ports = [(PLANT, plant.port()), ("localhost:5432", database.port())];
+    // An old retained reading must not become a row.
+    let old = RawPublish::new("sensors/old", r#"{"value": 1, "time": 1600000000000}"#);
+    let mut device = RawClient::connect(plant.port(), "device").await.unwrap();
+    let published = device.publish_all([old.retained()], 1).await;
+    published.expect_all_accepted();
     let recipe = Recipe::of_text(text, &ports).await;
     command(&recipe.installation, "check --connect").await;
 
