@@ -111,6 +111,7 @@ impl CheckedSession {
         self.check_no_local(session);
         self.warn_of_overlaps(session);
         self.warn_of_replicas(session, bridge);
+        self.warn_of_copies(session);
         let (no_local, echoes) = self.no_local(session);
         ConfiguredSession {
             no_local,
@@ -261,6 +262,28 @@ impl CheckedSession {
         };
         for source in session.sources.iter().filter(|source| source.no_local) {
             source.section.no_effect("no_local", why);
+        }
+    }
+
+    /// Warns about the first filter of each route that brings every message to all replicas.
+    fn warn_of_copies(&self, session: &SessionSection<'_>) {
+        if self.suffix.is_none() {
+            return;
+        }
+        // A shared subscription cannot have No Local (MQTT 5 §3.8.3.1).
+        for source in session.sources.iter().filter(|source| !source.no_local) {
+            // A filter such as `commands/${HOSTNAME}` differs between replicas.
+            let mut filters = source
+                .filters
+                .iter()
+                .filter(|(_, item)| !item.has_variable());
+            if let Some((_, item)) = filters.find(|(filter, _)| filter.share_group().is_none()) {
+                item.warn(
+                    "with `client_id_suffix` and without `$share`, each replica receives and sends every message of this filter",
+                    "write `$share/<group>/` before the filter, or use `session_mode: exclusive` instead of the suffix; if each \
+                     replica needs every message, write a variable such as `${HOSTNAME}` in `client_id` instead of the suffix",
+                );
+            }
         }
     }
 

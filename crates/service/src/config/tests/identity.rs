@@ -97,7 +97,7 @@ fn warnings(text: &str) -> Vec<String> {
 
 #[test]
 fn a_shared_subscription_wants_client_ids_that_differ() {
-    let shared = |fields| warnings(&session(fields, "$share/g/x, k"));
+    let shared = |fields| warnings(&session(fields, "$share/g/x"));
     for alike in [
         "",
         ", session_mode: persistent",
@@ -118,6 +118,15 @@ fn a_shared_subscription_wants_client_ids_that_differ() {
     let text = session("", "$share/g/x").replace("client_id: a", "client_id: \"a-${POD:-0}\"");
     assert_eq!(warnings(&text), Vec::<String>::new());
     assert_eq!(warnings(&session("", "x")), Vec::<String>::new());
+}
+
+#[test]
+fn a_source_with_a_suffix_needs_shared_subscriptions() {
+    for (filters, expected) in [("x, k", 1), ("$share/g/x, k", 1), ("\"x/${POD:-0}\"", 0)] {
+        let warned = warnings(&session(", client_id_suffix: hostname", filters));
+        assert_eq!(warned.len(), expected, "{filters}: {warned:?}");
+        assert!(warned.iter().all(|it| it.contains("without `$share`")));
+    }
 }
 
 #[test]
@@ -197,7 +206,7 @@ impl Host for Odd {
 
 /// The errors (`true`) and warnings (`false`) on such a machine.
 fn said_on(host: &dyn Host, suffix: &str) -> Vec<(bool, String)> {
-    let text = session(&format!(", client_id_suffix: {suffix}"), "x");
+    let text = session(&format!(", client_id_suffix: {suffix}"), "$share/g/x");
     let source = SourceFile::decode("bridge.yaml".to_owned(), text.into());
     let (_, report) = Registry::default().validate_source(source, Path::new("bridge.yaml"), host);
     let errors = report.errors().map(|d| (true, d.message.clone()));
