@@ -268,6 +268,10 @@ sessions:
     # cannot ask for less.
     max_in_flight: 1000
 
+    # How many connections a session has that only publishes, for a long line. Each has its own client id,
+    # max_in_flight and limits. Only the messages of each topic keep their order. A change needs a restart.
+    # connections: 1
+
     # How many messages the broker may send before the bridge has acknowledged one.
     receive_maximum: 256
 

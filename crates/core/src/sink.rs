@@ -33,6 +33,8 @@ use crate::{
 ///   because it says nothing about a message.
 /// - With a [`Dispatch`], only the messages of one key keep their order. After an answer that is not
 ///   [final](Answer::is_final), later messages of the key are not sent until the caller has read it.
+/// - With several [connections](ConnectionLimits::connections), only the messages of one topic keep
+///   their order.
 /// - When a connection ends, each unanswered message that it carried completes at once with
 ///   [`Answer::Unanswered`]. The sink never sends a message again after its answer.
 /// - The number of unanswered messages never exceeds the broker's Receive Maximum.
@@ -86,6 +88,17 @@ pub trait Sink: Send + Sync + fmt::Debug {
 
     /// The configured limit for which [`Sink::send`] lets messages wait at present, in words.
     fn throttled_by(&self) -> Option<String> {
+        None
+    }
+
+    /// How many admitted messages still wait in a buffer for the limit of [`Sink::throttled_by`], or
+    /// for the window. The destination owes no answer for them.
+    fn buffered(&self) -> u64 {
+        0
+    }
+
+    /// What sets [`ConnectionLimits::window`], and which setting would allow more, in words.
+    fn describe_window(&self) -> Option<String> {
         None
     }
 
@@ -467,6 +480,8 @@ pub struct ConnectionLimits {
     /// How many QoS 1 and 2 messages may be unanswered: the broker's limit or the configured one,
     /// whichever is lower.
     pub window: u16,
+    /// How many connections carry messages side by side. Each has such a window.
+    pub connections: u8,
     /// The largest packet in bytes that the broker accepts.
     pub maximum_packet_size: Option<u32>,
     /// The highest QoS that the broker accepts.

@@ -3,6 +3,7 @@
 pub(crate) mod diagnosis;
 mod events;
 mod retired;
+mod throughput;
 pub(crate) mod trend;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,17 +20,19 @@ use bridge_trail::Trail;
 use parking_lot::{Mutex, MutexGuard};
 use tracing::{error, info, warn};
 
-use crate::StepCounts;
+use crate::delivery::lane::LaneStatus;
 use crate::delivery::queues::BindingQueues;
 use crate::intake::UNSETTLED_PARTS;
 use crate::route::covered_outage::covered_outage;
 use crate::status::diagnosis::{BindingFacts, SourceFacts};
+use crate::status::throughput::Throughput;
 use crate::status::trend::{BindingTrend, StallWatch};
 use crate::telemetry::ages::ClockReading;
 use crate::telemetry::condition::{Condition, ConditionChange, ConditionList, Severity, Symptom};
 use crate::telemetry::events::EventHub;
 use crate::telemetry::metrics::RuntimeMetrics;
 use crate::topology::{DrainStage, SharedTopology, Topology};
+use crate::{BindingSpec, StepCounts};
 
 /// Reads the status of running routes. It may be kept while they change and stop.
 #[derive(Clone)]
@@ -149,6 +152,40 @@ struct StatusMemory {
     unbound: BTreeSet<BindingKey>,
 }
 
+impl StatusMemory {
+    /// Notes what the destinations have answered. Returns the limit of each backlog that has reached one.
+    fn measure<'a>(
+        &mut self,
+        topology: &Topology,
+        lanes: impl Iterator<Item = (&'a BindingSpec, &'a BindingKey, &'a LaneStatus)>,
+        now: Duration,
+    ) -> BTreeMap<BindingKey, String> {
+        let mut sessions: BTreeMap<&Name, (u64, Throughput)> = BTreeMap::new();
+        let mut backlogs = Vec::new();
+        for (spec, key, lane) in lanes {
+            let trend = self.trends.entry(key.clone()).or_default();
+            let own = trend.throughput.update(lane, now);
+            let (verdicts, sum) = sessions.entry(&spec.sink).or_default();
+            *verdicts += lane.activity.verdicts;
+            // The messages of a bundle share one place in the window.
+            if spec.bundling().is_none() {
+                sum.include(own);
+            }
+            backlogs.extend(lane.is_slow.then_some((spec, key, own)));
+        }
+        self.answers.retain(|sink, _| sessions.contains_key(sink));
+        for (&sink, (verdicts, _)) in &sessions {
+            let answers = self.answers.entry(sink.clone()).or_default();
+            answers.update(true, *verdicts, now);
+        }
+        let limits = backlogs.into_iter().filter_map(|(spec, key, own)| {
+            let (sink, (_, sum)) = (topology.sinks.get(&spec.sink)?, sessions.get(&spec.sink)?);
+            Some((key.clone(), own.limit(spec, &**sink, *sum)?))
+        });
+        limits.collect()
+    }
+}
+
 impl StatusReader {
     pub(crate) fn new(
         topology: SharedTopology,
@@ -261,7 +298,7 @@ impl StatusReader {
             .filter_map(|(name, sink)| Some((name, sink.outage()?)))
             .collect();
         let throttles: BTreeMap<_, _> = (topology.sinks.iter())
-            .filter_map(|(name, sink)| Some((name, sink.throttled_by()?)))
+            .filter_map(|(name, sink)| sink.throttled_by().map(|_| (name, sink.buffered())))
             .collect();
         let mut sources: BTreeMap<_, _> = (status.sources.iter())
             .map(|(name, state)| {
@@ -307,24 +344,15 @@ impl StatusReader {
                 (&spec.queue, usage, trend.arrival_rate(lane, now.monotonic))
             }));
         let mut symptoms = Vec::new();
-        let mut verdicts: BTreeMap<&Name, u64> = BTreeMap::new();
-        for (_, spec, .., lane) in &bindings {
-            *verdicts.entry(&spec.sink).or_default() += lane.activity.verdicts;
-        }
-        memory.answers.retain(|sink, _| verdicts.contains_key(sink));
-        for (sink, verdicts) in verdicts {
-            memory
-                .answers
-                .entry(sink.clone())
-                .or_default()
-                .update(true, verdicts, now.monotonic);
-        }
+        let lanes = bindings
+            .iter()
+            .map(|(_, spec, key, _, lane)| (*spec, key, lane));
+        let mut limits = memory.measure(topology, lanes, now.monotonic);
         for (route, spec, key, usage, lane) in bindings {
             let source = sources.get_mut(&route.source);
             let trend = memory.trends.entry(key.clone()).or_default();
-            let throttled_by = throttles.get(&spec.sink);
-            let (reads, is_throttled) = (source.is_some(), throttled_by.is_some());
-            trend.update(&lane, usage.queue, reads, is_throttled, now.monotonic);
+            let (reads, throttled) = (source.is_some(), throttles.get(&spec.sink).copied());
+            trend.update(&lane, usage.queue, reads, throttled, now.monotonic);
             let link = status.sinks.get(&spec.sink);
             let facts = BindingFacts {
                 key: &key,
@@ -338,7 +366,8 @@ impl StatusReader {
                 },
                 trend,
                 link: link.map(|link| (*link, outages.get(&spec.sink))),
-                throttled_by,
+                is_throttled: throttled.is_some(),
+                limit: limits.remove(&key),
                 transfer_time: (topology.sinks.get(&spec.sink))
                     .map_or(Duration::ZERO, |sink| sink.transfer_time()),
                 is_sent_here: self.store.queue_ownership().sends(&key),

@@ -33,6 +33,11 @@ pub struct ProbeReport {
     pub not_tried: Option<String>,
     /// The limits that the server has announced.
     pub limits: Option<BrokerLimits>,
+    /// The time of a round trip, if it was measured and is long enough to limit a backlog.
+    pub round_trip: Option<Duration>,
+    /// The lowest limit of the session in messages per second, with its cause and the setting that
+    /// would help.
+    pub max_rate: Option<(u64, String)>,
     /// Each filter, and why it is not granted, if it is not.
     pub filters: Vec<(String, Option<String>)>,
     /// The topic of each test message, and why the server refused it, if it did.
@@ -66,6 +71,13 @@ impl ProbeReport {
     pub fn settings(&self) -> BTreeSet<&str> {
         let all = self.findings.iter().flat_map(|finding| &finding.settings);
         all.map(String::as_str).collect()
+    }
+
+    /// How many messages per second a `window` allows with the measured round trip.
+    pub fn rate_of_window(&self, window: u64, qos: QoS) -> Option<u64> {
+        // QoS 0 needs no round trip, QoS 1 needs one, and QoS 2 needs two.
+        let micros = u64::try_from(self.round_trip?.as_micros()).ok()?;
+        (window * 1_000_000).checked_div(micros * qos as u64)
     }
 
     /// Whether the session can connect, and the server can do all that it needs.

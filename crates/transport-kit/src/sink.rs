@@ -235,6 +235,7 @@ impl SinkDriver {
     async fn serve(&self, sender: &dyn Sender, epoch: u64, token: Option<u64>) -> Instant {
         let limits = ConnectionLimits {
             window: u16::MAX,
+            connections: 1,
             maximum_packet_size: None,
             maximum_qos: QoS::ExactlyOnce,
             retain_available: false,

@@ -10,6 +10,7 @@ use bridge_transport_kit::{
 use futures_util::future::join_all;
 
 use crate::check::probe;
+use crate::publish::pool::WriterPool;
 use crate::settings::broker_key;
 use crate::{MqttReader, MqttWriter, ReaderTuning, SessionConfig, SessionKind, WriterIdentity};
 
@@ -91,6 +92,9 @@ impl Session for SessionConfig {
         clock: Arc<dyn Clock>,
         permit: Option<Arc<dyn Permit>>,
     ) -> Option<Arc<dyn SessionWriter>> {
+        if self.connections > 1 {
+            return Some(Arc::new(WriterPool::start(self, &clock, permit.as_ref())));
+        }
         let config = self.clone();
         let identity = if usage.roles.source {
             WriterIdentity::PublisherClientId

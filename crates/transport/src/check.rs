@@ -9,9 +9,12 @@ mod login;
 
 use std::time::Duration;
 
+use bridge_core::quantity::show_size;
 use bridge_core::{Outgoing, QoS, Subscription, Topic, TopicFilter};
 use bridge_mqtt::{ConnAck, Protocol};
 use bridge_transport_kit::{ProbeOptions, ProbeReport, SessionUse, SkippedBy};
+use futures_util::future::join_all;
+use tokio::time::Instant;
 
 use self::client::{ProbeClient, RequestError};
 use self::findings::{note, problem};
@@ -22,6 +25,8 @@ use crate::{Brokers, Endpoint, SessionConfig, SessionKind};
 const EXPECTED_WITHIN: Duration = Duration::from_secs(3);
 /// How long to wait for a message that need not arrive.
 const OPTIONAL_WITHIN: Duration = Duration::from_millis(500);
+/// With a shorter round trip, the CPU or the disk usually limits a backlog before the window does.
+const LONG_LINE: Duration = Duration::from_millis(10);
 /// Where some brokers count the messages that they have dropped.
 const DROP_COUNTER: &str = "$SYS/broker/publish/messages/dropped";
 const QUEUE_ADVICE: &str = "a broker does not say how many messages it keeps for a client that is away or slow (in \
@@ -96,7 +101,12 @@ impl BrokerProbe<'_> {
             self.skip_filters();
         }
         self.test_second_connection().await;
+        Box::pin(self.test_further_connections()).await;
         self.test_topics(tests).await;
+        if roles.destination {
+            self.report.round_trip = Box::pin(self.measure_round_trip()).await;
+            self.find_max_rate();
+        }
         if !self.is_bridges_session && self.is_persistent() {
             let mut client = ProbeClient::new(self.test_config());
             if let Err(why) = client.reconnect().await {
@@ -415,6 +425,75 @@ impl BrokerProbe<'_> {
         }
         first.disconnect().await;
         second.disconnect().await;
+    }
+
+    /// A broker may refuse the further client ids, or take all of them for one client.
+    async fn test_further_connections(&mut self) {
+        if self.config.connections == 1 {
+            return;
+        }
+        let first = self.test_config();
+        let further = first.further_client_ids().map(|client_id| SessionConfig {
+            client_id,
+            ..first.clone()
+        });
+        let all = std::iter::once(first.clone()).chain(further);
+        let mut clients: Vec<_> = all.map(ProbeClient::new).collect();
+        let connects = join_all(clients.iter_mut().map(ProbeClient::reconnect)).await;
+        let pings = join_all(clients.iter_mut().map(ProbeClient::ping)).await;
+        let refusal = connects.into_iter().find_map(Result::err);
+        let loss = pings.into_iter().find_map(Result::err);
+        if let Some(why) = refusal.map(RequestError::from).or(loss) {
+            let text = format!(
+                "{} connections at a time do not work ({why}); the broker has to allow this login further \
+                 client ids, which end in `-c2`, `-c3` and so on",
+                first.connections
+            );
+            self.report
+                .findings
+                .push(problem(text, &["connections: 1"]));
+        }
+        join_all(clients.iter_mut().map(ProbeClient::disconnect)).await;
+    }
+
+    /// The shortest of three pings, if the line is long.
+    async fn measure_round_trip(&self) -> Option<Duration> {
+        // The last step is the login, which has taken at least one round trip.
+        (self.report.steps.last()).filter(|(_, took)| *took >= LONG_LINE)?;
+        let mut client = ProbeClient::new(self.test_config());
+        client.reconnect().await.ok()?;
+        let mut shortest = Duration::MAX;
+        for _ in 0..3 {
+            let began = Instant::now();
+            client.ping().await.ok()?;
+            shortest = shortest.min(began.elapsed());
+        }
+        client.disconnect().await;
+        (shortest >= LONG_LINE).then_some(shortest)
+    }
+
+    fn find_max_rate(&mut self) {
+        let (config, report) = (self.test_config(), &mut self.report);
+        let window = match config.protocol {
+            Protocol::V5 => config.max_in_flight.get().min(self.said.receive_maximum),
+            Protocol::V311 => config.max_in_flight.get(),
+        };
+        let count = u64::from(config.connections);
+        // A route that allows QoS 2 may still carry only messages of QoS 1.
+        let qos = config.limits.highest_qos().min(QoS::AtLeastOnce);
+        let of_window = (self.options.published_qos)
+            .and_then(|used| report.rate_of_window(count * u64::from(window), used.min(qos)))
+            .map(|rate| (rate, config.describe_window(window)));
+        let declared = config.limits.rate.map(|rate| {
+            let cause = config.describe_rate(&rate.to_string(), "rate");
+            (count * u64::from(rate.get()), cause)
+        });
+        report.max_rate = of_window.into_iter().chain(declared).min();
+        if let Some(bytes) = config.limits.bandwidth {
+            let cause = config.describe_rate(&show_size(bytes.get()), "bandwidth");
+            let text = format!("a backlog of large messages has a limit: {cause}");
+            report.advice.push(text);
+        }
     }
 
     async fn test_topics(&mut self, tests: &[Outgoing]) {

@@ -1,5 +1,6 @@
 //! The checked settings of a session.
 
+mod connections;
 mod endpoint;
 mod limits;
 mod network;
@@ -41,6 +42,8 @@ pub struct SessionConfig {
     /// If this is set, a session that also receives publishes on a second connection with this
     /// client id.
     pub publisher_client_id: Option<String>,
+    /// How many connections publish side by side. More than one needs a session that only publishes.
+    pub connections: u8,
     /// Whether the broker keeps the session of the receiving connection.
     pub kind: SessionKind,
     /// User name and password, if any.
@@ -110,6 +113,7 @@ impl SessionConfig {
             protocol,
             client_id: client_id.into(),
             publisher_client_id: None,
+            connections: 1,
             kind: SessionKind::Persistent {
                 expiry: seconds(24 * 60 * 60),
             },
@@ -168,6 +172,9 @@ impl SessionConfig {
             if let Some(tls) = tls.find(|tls| !tls.alpn.is_empty()) {
                 fields.push(("tls.alpn", tls.alpn.join(", ")));
             }
+        }
+        if self.connections > 1 {
+            fields.push(("connections", self.connections.to_string()));
         }
         fields.extend(self.limits.fields());
         fields

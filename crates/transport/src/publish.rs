@@ -8,6 +8,7 @@
 //! message again, it gets the answer of that exchange.
 
 mod packet;
+pub(crate) mod pool;
 mod publish_handle;
 mod state_loss;
 
@@ -17,7 +18,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bridge_core::{
-    BoxFuture, Clock, LinkState, Outage, Permit, Publication, ReconnectOutcome, Sink,
+    BoxFuture, Clock, LinkState, Outage, Permit, Publication, QoS, ReconnectOutcome, Sink,
 };
 use bridge_mqtt::{AckTicket, ConnectionParams, Publish};
 use parking_lot::{Mutex, MutexGuard};
@@ -182,7 +183,14 @@ impl Sink for MqttWriter {
     }
 
     fn throttled_by(&self) -> Option<String> {
-        self.shared.line.limiter.throttled_by()
+        self.shared.line.limiter.throttled_by(&self.shared.config)
+    }
+
+    fn describe_window(&self) -> Option<String> {
+        let LinkState::Up { limits, .. } = self.link() else {
+            return None;
+        };
+        Some((self.shared.config).describe_window(limits.window))
     }
 
     fn reconnect_now(&self) -> ReconnectOutcome {
@@ -315,6 +323,17 @@ impl SessionRole for WriterRole {
         let Self(shared) = self;
         if !broker.idle_test.is_zero() {
             sleep(broker.idle_test).await;
+        }
+        if shared.config.connections > 1 && broker.limits.maximum_qos == QoS::ExactlyOnce {
+            // An earlier process may have left a QoS 2 message in this session, whose topic now takes
+            // another connection. The broker has to publish it before the newer ones (I08).
+            let is_releasing = shared.line.with_client(|client, now| {
+                client.prepare_retained(now);
+                client.is_releasing_unknown()
+            });
+            if is_releasing {
+                shared.line.round_trip().await;
+            }
         }
         let publish_handle = PublishHandle::new(broker.limits, Arc::clone(broker.window_permits));
         shared.set(Some(Arc::new(publish_handle)));

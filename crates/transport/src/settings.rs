@@ -77,6 +77,11 @@ struct MqttSessionSection {
     /// default is 1000, and 20 with `protocol: 3.1.1`, because that broker cannot ask for less.
     #[schemars(range(min = 1, max = 65_535))]
     max_in_flight: Option<NonZeroU16>,
+    /// How many connections a destination has, each with its own client id, `max_in_flight` and
+    /// `limits`; with more than one, only the messages of each topic keep their order; a change needs
+    /// a restart.
+    #[schemars(range(min = 1, max = 64), extend("default" = 1))]
+    connections: u8,
     /// How many messages the broker may send before the bridge has acknowledged one; only for MQTT 5.
     #[schemars(range(min = 1, max = 65_535), extend("default" = 256))]
     receive_maximum: NonZeroU16,
@@ -288,6 +293,7 @@ fn read_session(
         protocol: fields.protocol,
         client_id: identity.client_id,
         publisher_client_id: identity.publisher_client_id,
+        connections: fields.connections,
         kind: identity.kind,
         credentials: login.map(|(username, password)| Credentials { username, password }),
         keep_alive: fields.keep_alive,

@@ -100,6 +100,19 @@ macro_rules! counters {
                 self.redeliveries_recognised.add(1);
             }
 
+            /// The counters of two connections together. They count as connected if both are.
+            pub(crate) fn sum(a: &SessionStats, b: &SessionStats) -> SessionStats {
+                SessionStats {
+                    connected: a.connected && b.connected,
+                    bytes: a.bytes.zip(b.bytes).map(|(a, b)| SessionBytes {
+                        sent: a.sent + b.sent,
+                        received: a.received + b.received,
+                    }),
+                    $($name: a.$name + b.$name,)+
+                    ..*a
+                }
+            }
+
             pub(crate) fn snapshot(&self) -> SessionStats {
                 SessionStats {
                     connected: self.open_connections.load(Ordering::Relaxed) > 0,

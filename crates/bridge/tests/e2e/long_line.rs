@@ -1,12 +1,13 @@
-//! A backlog on a long line that breaks again and again.
+//! A backlog on a long line.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use bridge_testkit::{
-    CutMode, Installation, MessageCollector, Mosquitto, Proxy, TestConfig, numbered,
+    CutMode, Installation, MessageCollector, Mosquitto, Proxy, RawPublish, TestConfig, numbered,
 };
 
-use crate::setup::{BRIDGE, TIMEOUT, publish, until_drained, until_queued};
+use crate::setup::{BRIDGE, TIMEOUT, publish, subscriber, until_drained, until_queued};
 
 #[tokio::test]
 #[ignore = "long suite: it measures the time of a reconnect"]
@@ -54,4 +55,44 @@ async fn a_backlog_crosses_a_long_line_that_is_cut_ten_times() {
         errors.all(|line| line.contains("destination_down")),
         "{log}"
     );
+}
+
+/// The time from the first to the last message of a backlog on 100 topics, at the subscriber.
+async fn time_of_backlog(connections: u8) -> Duration {
+    const BACKLOG: u64 = 8_000;
+    let start = || {
+        Mosquitto::builder()
+            .config_line("max_queued_messages 100000")
+            .start()
+    };
+    let (source, destination) = tokio::join!(start(), start());
+    let mut receiver = subscriber(destination.port()).await;
+    let mut line = Proxy::start(destination.port()).await;
+    line.refuse().await;
+    line.delay(Duration::from_millis(50));
+    let config = TestConfig::between(source.url(), line.url());
+    let installation = Installation::new(&config.cloud(format!("connections: {connections}")));
+    let bridge = installation.bridge(BRIDGE).start().await;
+    let message = |n: u64| RawPublish::new(format!("t/{}", n % 100), n.to_string());
+    publish(source.port(), (0..BACKLOG).map(message)).await;
+    until_queued(&bridge, BACKLOG).await;
+
+    line.accept().await;
+    let (mut began, mut expected) = (None, BTreeMap::new());
+    for _ in 0..BACKLOG {
+        let message = receiver.recv(TIMEOUT).await.unwrap();
+        began.get_or_insert_with(Instant::now);
+        let number: u64 = message.text().parse().unwrap();
+        let next = expected.insert(message.topic, number + 100);
+        assert_eq!(number, next.unwrap_or(number % 100), "order of a topic");
+    }
+    began.unwrap().elapsed()
+}
+
+#[tokio::test]
+#[ignore = "long suite: it measures a rate"]
+async fn eight_connections_to_mosquitto_are_at_least_six_times_as_fast_as_one() {
+    let (one, eight) = (time_of_backlog(1).await, time_of_backlog(8).await);
+    println!("{eight:?} instead of {one:?}");
+    assert!(eight * 6 <= one);
 }

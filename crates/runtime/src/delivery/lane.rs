@@ -272,6 +272,7 @@ impl Lane {
             return;
         }
         let now = self.now();
+        self.reporter.link_changed();
         self.head
             .set_failed(self.has_queue() || self.entries.has(EntryGroup::Arrived));
         let (was_up, reconnected) = (self.link.get().is_up(), self.link.changed(link, now));

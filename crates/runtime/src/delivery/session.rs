@@ -35,6 +35,9 @@ struct SinkSessionState {
     /// How many messages may be sent at a time. It is reduced after a connection has ended on
     /// unanswered messages.
     limit: AdaptiveLimit,
+    /// No message was sent since the limit was reduced. Other connections of the session may still
+    /// answer older messages, and that must not raise the limit.
+    is_restarting: bool,
     /// The bindings that send alone, or wait for that, in the order in which they asked.
     turns: VecDeque<usize>,
     /// Wakes the binding with this number.
@@ -82,6 +85,7 @@ impl Default for SinkSessionState {
             in_flight: 0,
             detector: PoisonDetector::default(),
             limit: AdaptiveLimit::new(u16::MAX.into(), LimitGrowth::BY_ONE),
+            is_restarting: false,
             turns: VecDeque::new(),
             wakes: BTreeMap::new(),
             next_number: 0,
@@ -125,6 +129,7 @@ impl SessionShare {
         }
         self.in_flight += 1;
         state.in_flight += 1;
+        state.is_restarting = false;
         Some(!state.turns.is_empty() || state.limit.get() == 1)
     }
 
@@ -146,8 +151,10 @@ impl SessionShare {
         if let Some((topic, size)) = message {
             state.detector.accepted(topic, size);
         }
-        let limit = state.limit.get();
-        state.limit.grow(limit);
+        if !state.is_restarting {
+            let limit = state.limit.get();
+            state.limit.grow(limit);
+        }
     }
 
     /// Releases the place of a message, and the turn if the message had it.
@@ -195,7 +202,9 @@ impl SessionShare {
     /// The connection has ended on unanswered messages, so the session sends one message at a time
     /// at first.
     pub(crate) fn slow_start(&self) {
-        self.session.lock().limit.restart(1);
+        let mut state = self.session.lock();
+        state.limit.restart(1);
+        state.is_restarting = true;
     }
 
     /// Calls `with` while the session is locked.
@@ -223,6 +232,17 @@ mod tests {
     fn two() -> (SessionShare, SessionShare) {
         let session = Arc::new(SinkSession::default());
         (session.join(Arc::default()), session.join(Arc::default()))
+    }
+
+    #[test]
+    fn i06_late_answers_of_other_connections_do_not_end_a_slow_start() {
+        let (mut one, mut other) = two();
+        assert!(one.begin(NOW).and(other.begin(NOW)).is_some());
+        one.slow_start();
+        one.end(false);
+        other.accepted(None);
+        other.end(false);
+        assert_eq!((one.begin(NOW), other.begin(NOW)), (Some(true), None));
     }
 
     #[test]

@@ -188,6 +188,7 @@ mod tests {
 
     const LIMITS: ConnectionLimits = ConnectionLimits {
         window: 10,
+        connections: 1,
         maximum_packet_size: None,
         maximum_qos: QoS::ExactlyOnce,
         retain_available: true,

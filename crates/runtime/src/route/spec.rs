@@ -293,6 +293,19 @@ pub struct BindingSpec {
 }
 
 impl BindingSpec {
+    /// Says that `max_in_flight` limits a backlog, and what would help.
+    pub fn describe_window(&self) -> String {
+        let window = self.max_in_flight;
+        format!("the binding may have {window} unanswered messages; raise its `max_in_flight`")
+    }
+
+    /// The rate of `catch_up` per second, and the same words for this limit.
+    pub fn catch_up_limit(&self) -> Option<(u64, String)> {
+        let rate = self.catch_up.rate?;
+        let text = format!("waiting messages are sent at {rate} per second (catch_up.rate)");
+        Some((rate.get().into(), text))
+    }
+
     /// If the binding sends bundles: their topic, which has no placeholders, and their limits.
     pub fn bundling(&self) -> Option<(&Template, BatchLimits)> {
         let limits = self.envelope.batch?;

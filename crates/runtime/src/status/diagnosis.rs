@@ -39,8 +39,10 @@ pub(crate) struct BindingFacts<'a> {
     pub(crate) trend: &'a BindingTrend,
     /// The destination; `None` while it waits for the lease.
     pub(crate) link: Option<(LinkState, Option<&'a Outage>)>,
-    /// The limit of the destination's session for which messages wait.
-    pub(crate) throttled_by: Option<&'a String>,
+    /// Whether messages wait for a declared rate of the destination's session.
+    pub(crate) is_throttled: bool,
+    /// The window or the rate at which a backlog is sent, in words.
+    pub(crate) limit: Option<String>,
     /// See [`Sink::transfer_time`](bridge_core::Sink::transfer_time).
     pub(crate) transfer_time: Duration,
     /// For how long the destination has given no verdict to any binding.
@@ -305,8 +307,8 @@ impl BindingFacts<'_> {
     /// Messages are late although the destination takes them.
     fn backlog(&self) -> Option<Symptom> {
         let session = &self.spec.sink;
-        let moves = self.session_silent_for < STUCK_AFTER * 2 / 3 + self.transfer_time
-            || self.throttled_by.is_some();
+        let moves =
+            self.session_silent_for < STUCK_AFTER * 2 / 3 + self.transfer_time || self.is_throttled;
         self.link.filter(|_| self.lane.is_slow && moves)?;
         let symptom = if self.trend.growth().is_some_and(|growth| growth.is_recent) {
             let summary = format!("destination {session} is slower than the source of {BINDINGS}");
@@ -315,10 +317,8 @@ impl BindingFacts<'_> {
             let summary = format!("{BINDINGS} sends a backlog to destination {session}");
             Symptom::new(Type::CatchingUp, summary)
         };
-        let catch_up = (self.spec.catch_up.rate)
-            .map(|rate| format!("waiting messages are sent at {rate} per second (catch_up)"));
         Some(Symptom {
-            cause: self.throttled_by.cloned().or(catch_up),
+            cause: self.limit.clone(),
             ..symptom.of_session(session)
         })
     }

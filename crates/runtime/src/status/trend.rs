@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bridge_core::Quantity;
 
+use super::throughput::ThroughputMeter;
 use crate::delivery::lane::{LanePhase, LaneStatus};
 use crate::route::covered_outage::ArrivalRate;
 
@@ -28,6 +29,7 @@ pub(crate) struct BindingTrend {
     pub(crate) receiving: StallWatch,
     /// Messages wait for room in the queue.
     pub(crate) overflowing: StallWatch,
+    pub(crate) throughput: ThroughputMeter,
     /// The lengths of the queue since it was last empty.
     lengths: VecDeque<(Duration, Quantity)>,
     /// What had arrived at the beginnings of the last two periods.
@@ -48,18 +50,19 @@ pub(crate) struct QueueGrowth {
 
 impl BindingTrend {
     /// Notes the present state. `reads` is false while the source of the binding is on standby.
-    /// `is_throttled` says that messages wait for a limit of the destination's session.
+    /// `throttled` is set while messages wait for a limit of the destination's session, and says how
+    /// many the session has buffered.
     pub(crate) fn update(
         &mut self,
         lane: &LaneStatus,
         queue: Quantity,
         reads: bool,
-        is_throttled: bool,
+        throttled: Option<u64>,
         now: Duration,
     ) {
         let activity = &lane.activity;
         // One offered message waits for its turn. If there are more, the destination owes an answer.
-        let awaits_turn = is_throttled && lane.in_flight <= 1;
+        let awaits_turn = throttled.is_some_and(|buffered| lane.in_flight <= buffered + 1);
         let may_send = lane.paused.is_none() && lane.phase != LanePhase::LinkDown && !awaits_turn;
         self.overflowing.update(lane.waits_for_room, 0, now);
         self.sending

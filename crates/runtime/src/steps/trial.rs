@@ -136,6 +136,7 @@ impl StepTrial {
     pub fn outgoing(&self, stored: &StoredMessage) -> Result<Outgoing, (Reason, String)> {
         let limits = ConnectionLimits {
             window: u16::MAX,
+            connections: 1,
             maximum_packet_size: None,
             maximum_qos: QoS::ExactlyOnce,
             retain_available: true,

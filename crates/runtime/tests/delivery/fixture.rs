@@ -72,6 +72,7 @@ pub(crate) struct Setup {
     adjust: Box<dyn Fn(&mut BindingSpec)>,
     data: Disk,
     clock: Arc<dyn Clock>,
+    sink: Option<Arc<dyn Sink>>,
 }
 
 impl Setup {
@@ -82,6 +83,7 @@ impl Setup {
             adjust: Box::new(|_| {}),
             data: Disk::simulated(),
             clock: Arc::new(TokioClock::new()),
+            sink: None,
         }
     }
 
@@ -111,6 +113,12 @@ impl Setup {
     /// Uses a clock that stands still, so that no message is written only because it waits (I31).
     pub(crate) fn stopped_clock(self) -> Self {
         self.clock(&Arc::new(ManualClock::new(TokioClock::START)))
+    }
+
+    /// Sends to this sink instead of the test sinks.
+    pub(crate) fn sink(mut self, sink: Arc<dyn Sink>) -> Self {
+        self.sink = Some(sink);
+        self
     }
 
     /// Uses this disk, for example with the data of an earlier run.
@@ -195,7 +203,8 @@ impl Setup {
         let registry = Registry::new();
         let (trail, keeper) = data.open_trail(self.clock.clone());
         let as_sink = |(n, sink): (usize, &Arc<TestSink>)| {
-            (name(&format!("b{n}")), sink.clone() as Arc<dyn Sink>)
+            let own = sink.clone() as Arc<dyn Sink>;
+            (name(&format!("b{n}")), self.sink.clone().unwrap_or(own))
         };
         let runtime = Runtime::start(RuntimeParts {
             memory: bridge_core::MemoryBudget::default(),

@@ -23,6 +23,7 @@ mod job;
 mod large;
 mod lists;
 mod live;
+mod long_lines;
 mod offline;
 mod operator;
 mod poison;

@@ -6,6 +6,7 @@ use std::fmt;
 use bridge_core::{BindingKey, Name, Subscription};
 use bridge_dlq_admin::{PlannedBinding, PlannedSession, ReloadPlan};
 use bridge_runtime::{BindingSpec, RouteSpec};
+use bridge_transport::SessionConfig;
 use bridge_transport_kit::Side;
 
 use crate::config::{Config, RoutedBinding};
@@ -97,6 +98,7 @@ impl ConfigDiff {
             ),
             ("monitor", old.monitor != new.monitor),
             ("threads", old.threads != new.threads),
+            ("connections", changes_connections(old, new)),
         ];
         let settings = [
             (
@@ -268,6 +270,16 @@ fn with_id<'a>(config: &'a Config, id: &Name) -> Option<&'a Name> {
         .sessions
         .keys()
         .find(|name| config.session_id(name) == id && is_used(config, name))
+}
+
+/// Whether a session stays in use, and gets another number of connections.
+fn changes_connections(old: &Config, new: &Config) -> bool {
+    let count = |config: &Config, id: &Name| {
+        let session = config.sessions.get(with_id(config, id)?)?;
+        Some(session.downcast_ref::<SessionConfig>()?.connections)
+    };
+    let mut ids = old.sessions.keys().map(|name| old.session_id(name));
+    ids.any(|id| (count(old, id).zip(count(new, id))).is_some_and(|(old, new)| old != new))
 }
 
 fn sessions(old: &Config, new: &Config) -> BTreeMap<Name, SessionChange> {

@@ -88,6 +88,7 @@ impl Sink for SteadySink {
             idle_for: std::time::Duration::ZERO,
             limits: ConnectionLimits {
                 window: 100,
+                connections: 1,
                 maximum_packet_size: None,
                 maximum_qos: QoS::ExactlyOnce,
                 retain_available: true,

@@ -127,16 +127,14 @@ impl RateLimiter {
     }
 
     /// The limit that delays messages at present, for operators.
-    pub(crate) fn throttled_by(&self) -> Option<String> {
+    pub(crate) fn throttled_by(&self, config: &SessionConfig) -> Option<String> {
         let (until, kind) = self.lock().latest_wait?;
         let (amount, field) = match kind {
             _ if self.clock.monotonic() >= until + THROTTLED_FOR => return None,
             RateKind::Messages => (self.limits.rate?.to_string(), "rate"),
             RateKind::Bytes => (show_size(self.limits.bandwidth?.get()), "bandwidth"),
         };
-        Some(format!(
-            "messages are sent at {amount} per second for the whole session (limits.{field})"
-        ))
+        Some(config.describe_rate(&amount, field))
     }
 
     async fn pause_until(&self, due: Duration) {

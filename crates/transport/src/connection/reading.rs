@@ -243,6 +243,7 @@ fn limits(params: &ConnectionParams) -> ConnectionLimits {
     let connack = &params.connack;
     ConnectionLimits {
         window: params.window,
+        connections: 1,
         maximum_packet_size: connack.maximum_packet_size,
         maximum_qos: connack.maximum_qos,
         retain_available: connack.retain_available,

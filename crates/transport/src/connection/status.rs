@@ -284,6 +284,7 @@ mod tests {
 
     const EVERYTHING: ConnectionLimits = ConnectionLimits {
         window: 1,
+        connections: 1,
         maximum_packet_size: None,
         maximum_qos: QoS::ExactlyOnce,
         retain_available: true,

@@ -87,6 +87,7 @@ mod tests {
     fn a_message_is_only_adapted_as_the_policies_allow() {
         let limits = ConnectionLimits {
             window: 1,
+            connections: 1,
             maximum_packet_size: None,
             maximum_qos: QoS::AtLeastOnce,
             retain_available: false,
@@ -121,6 +122,7 @@ mod tests {
     fn a_message_within_the_limits_is_not_changed() {
         let limits = ConnectionLimits {
             window: 1,
+            connections: 1,
             maximum_packet_size: None,
             maximum_qos: QoS::AtLeastOnce,
             retain_available: false,

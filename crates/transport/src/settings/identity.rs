@@ -11,7 +11,7 @@ use serde::Deserialize;
 use crate::config::SessionKind;
 
 /// The longest text, MQTT 5 §1.5.4.
-const MAX_BYTES: usize = 65_535;
+pub(super) const MAX_BYTES: usize = 65_535;
 
 #[derive(Deserialize, JsonSchema)]
 pub(super) struct IdentitySection {

@@ -1,6 +1,7 @@
 //! Rules between sessions, and rules that depend on how the routes use a session.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroU16;
 use std::sync::Arc;
 
 use bridge_config::{Cursor, Diagnostic, DiagnosticLevel, listed};
@@ -11,7 +12,9 @@ use bridge_transport_kit::{
 };
 
 use super::brokers::broker_key;
+use super::identity::MAX_BYTES;
 use crate::config::{Preset, SessionConfig, SessionKind};
+use crate::publish::pool::MAX_BUFFERED;
 
 /// The largest number of filters that are compared with each other. This is only for a warning.
 const MAX_COMPARED: usize = 1_000;
@@ -68,10 +71,13 @@ impl CheckedSession {
         let (config, section, roles) = (&self.config, &session.section, session.roles());
         let servers: Vec<String> = config.brokers.iter().map(broker_key).collect();
         let publisher = config.second_client_id(roles);
-        for (name, id) in [
+        let further: Vec<_> = config.further_client_ids().collect();
+        let written = [
             ("client_id", Some(&config.client_id)),
             ("publisher_client_id", publisher),
-        ] {
+        ];
+        let derived = further.iter().map(|id| ("connections", Some(id)));
+        for (name, id) in written.into_iter().chain(derived) {
             let Some(id) = id else { continue };
             // The broker would disconnect one whenever the other one connects, for ever.
             if let Some((other, broker)) = taken.client_ids.claim(&config.name, &servers, id) {
@@ -80,7 +86,9 @@ impl CheckedSession {
                     "give each connection its own client id: of two connections with the same one, the broker closes the first",
                 );
             }
-            if config.protocol == Protocol::V311 {
+            // One warning is enough for the further client ids, and the last one is the longest.
+            let is_repeated = name == "connections" && Some(id) != further.last();
+            if config.protocol == Protocol::V311 && !is_repeated {
                 warn_of_unportable_id(&section.key(name), id);
             }
         }
@@ -107,6 +115,7 @@ impl CheckedSession {
                 "give each session its own topic",
             );
         }
+        self.check_connections(session);
         self.warn_of_protocol(session);
         self.check_no_local(session);
         self.warn_of_overlaps(session);
@@ -124,8 +133,38 @@ impl CheckedSession {
                 publisher_client_id: publisher.cloned(),
             }),
             servers,
-            default_window: config.max_in_flight,
+            default_window: default_window(config),
             session: Arc::new(self.config),
+        }
+    }
+
+    /// Reports `connections` where several cannot work.
+    fn check_connections(&self, session: &SessionSection<'_>) {
+        let config = &self.config;
+        let Some(longest_id) = config.further_client_ids().last() else {
+            return;
+        };
+        let qos = session.published_qos.min(Some(config.limits.highest_qos()));
+        let obstacle = if session.roles().source {
+            Some((
+                "a route reads from this session, but several connections can only publish",
+                "remove `connections`, or read with another session",
+            ))
+        } else if config.protocol == Protocol::V311 && qos == Some(QoS::ExactlyOnce) {
+            Some((
+                "with QoS 2 on MQTT 3.1.1, a message that a crash has left unfinished on one connection could replace a newer one",
+                "set `qos: 1` at the bindings, or use `protocol: 5`",
+            ))
+        } else if longest_id.len() > MAX_BYTES {
+            Some((
+                "the client ids of the further connections would have more than 65535 bytes",
+                "choose a shorter `client_id`",
+            ))
+        } else {
+            None
+        };
+        if let Some((why, remedy)) = config.needs_one_connection().or(obstacle) {
+            session.section.key("connections").error(why, remedy);
         }
     }
 
@@ -322,6 +361,14 @@ impl CheckedSession {
                 "add `client_id_suffix: hostname` or `nonce`",
             );
         }
+    }
+}
+
+/// The default `max_in_flight` of a binding. It has to fill the windows and the buffers of all connections.
+fn default_window(config: &SessionConfig) -> NonZeroU16 {
+    match NonZeroU16::new(config.connections.into()) {
+        None | Some(NonZeroU16::MIN) => config.max_in_flight,
+        Some(count) => (config.max_in_flight.saturating_add(MAX_BUFFERED)).saturating_mul(count),
     }
 }
 

@@ -1,6 +1,7 @@
 //! `mqtt-bridge check --connect`: whether every session of a configuration can connect, subscribe and
 //! publish.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::sync::Arc;
 use std::time::Duration;
@@ -88,7 +89,11 @@ impl ConnectArgs {
             let probes = session.probe(&usage, &tests, options).await;
             probes.into_iter().map(|probe| SessionReport {
                 session: name.clone(),
-                probe: without_secrets(without_made_up_tables(probe), config),
+                probe: with_backlog_rates(
+                    without_secrets(without_made_up_tables(probe), config),
+                    config,
+                    name,
+                ),
                 tried_topics: self.publish,
             })
         });
@@ -102,6 +107,36 @@ impl ConnectArgs {
             lease,
         }))
     }
+}
+
+/// Says which window or rate limits a backlog of the bindings to `session`, in the words of `status`.
+fn with_backlog_rates(mut probe: ProbeReport, config: &Config, session: &Name) -> ProbeReport {
+    let mut limits = BTreeMap::<_, Vec<_>>::new();
+    for route in &config.routes {
+        let received = route.subscriptions.iter().map(|asked| asked.qos).max();
+        // The limits of the session count bundles, and not their messages.
+        let plain = route.bindings.iter().filter(|it| it.bundling().is_none());
+        for binding in plain.filter(|it| it.sink == *session) {
+            let qos = binding.qos.or(received.min(Some(QoS::AtLeastOnce)));
+            let window = qos
+                .and_then(|qos| probe.rate_of_window(binding.max_in_flight.get().into(), qos))
+                .map(|rate| (rate, binding.describe_window()));
+            let all = [probe.max_rate.clone(), window, binding.catch_up_limit()];
+            if let Some(lowest) = all.into_iter().flatten().min_by_key(|(rate, _)| *rate) {
+                let name = format!("{}/{}", route.name, binding.name);
+                limits.entry(lowest).or_default().push(name);
+            }
+        }
+    }
+    let line = (probe.round_trip).map(|it| format!("with a round trip of {} ms, ", it.as_millis()));
+    for ((rate, cause), bindings) in limits {
+        probe.advice.push(format!(
+            "{}a backlog of {} drains at up to {rate} messages per second: {cause}",
+            line.as_deref().unwrap_or_default(),
+            bindings.join(", ")
+        ));
+    }
+    probe
 }
 
 /// A table whose name comes from the message has a made-up name here, so it need not exist.

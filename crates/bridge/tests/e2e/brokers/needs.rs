@@ -149,6 +149,42 @@ async fn a_hidden_drop_counter_and_a_second_connection_that_ends_the_first_are_f
 }
 
 #[tokio::test]
+async fn several_connections_fail_the_check_if_the_login_is_the_client_id() {
+    let broker = Mosquitto::builder().users([("u", "p")]);
+    let broker = broker.config_line("use_username_as_clientid true");
+    let (broker, source) = tokio::join!(broker.start(), Mosquitto::start());
+    let config = TestConfig::between(source.url(), broker.url());
+    let lines = ["username: u", "password: p", "connections: 3"];
+    let config = lines.into_iter().fold(config, TestConfig::cloud);
+    assert_fails(&config, &[], "3 connections at a time do not work").await;
+}
+
+#[tokio::test]
+async fn the_check_names_the_lowest_limit_of_a_backlog_on_a_long_line() {
+    let (source, destination) = tokio::join!(Mosquitto::start(), Mosquitto::start());
+    let line = bridge_testkit::Proxy::start(destination.port()).await;
+    line.delay(std::time::Duration::from_millis(25));
+    let config = || TestConfig::between(source.url(), line.url()).cloud("connections: 2");
+    for (config, text) in [
+        (config(), "at the broker, or raise `connections`"),
+        (
+            config().binding("max_in_flight: 5"),
+            "raise its `max_in_flight`",
+        ),
+        (
+            config().cloud("limits: { rate: 1/s }"),
+            "up to 2 messages per second",
+        ),
+    ] {
+        let (fine, answer) = check(&config, &[]).await;
+        assert!(
+            fine && answer.to_string().contains(text),
+            "{text}: {answer}"
+        );
+    }
+}
+
+#[tokio::test]
 async fn a_check_takes_nothing_from_a_running_bridge_and_leaves_no_session() {
     let (source, destination) = tokio::join!(Mosquitto::start(), Mosquitto::start());
     let config = TestConfig::between(source.url(), destination.url());

@@ -76,6 +76,10 @@ pub(crate) struct LaneActivity {
     pub(crate) filtered: u64,
     /// How many messages were delivered, deferred or given up.
     pub(crate) verdicts: u64,
+    /// How many messages the destination has acknowledged.
+    pub(crate) acknowledged: u64,
+    /// The shortest time from an offer to its acknowledgement on the present connection.
+    pub(crate) min_latency: Option<Duration>,
     /// The messages that were deferred or given up since the latest delivered one.
     pub(crate) refusals: Option<Refusals>,
     /// Consecutive messages on which a step has failed. The destination has not seen them.
@@ -167,6 +171,11 @@ impl Reporter {
         &self.activity
     }
 
+    /// The next connection may take another line.
+    pub(super) const fn link_changed(&mut self) {
+        self.activity.min_latency = None;
+    }
+
     // === messages ===
 
     pub(super) fn arrived(&mut self, time: &AgeTracker, bytes: u64) {
@@ -209,6 +218,12 @@ impl Reporter {
     ) {
         self.activity.verdicts += 1;
         self.activity.refusals = None;
+        if let Some(offer) = entry.offer().filter(|_| outcome != MessageOutcome::Sent) {
+            let latency = time.now().monotonic.saturating_sub(offer.at);
+            let shortest = self.activity.min_latency.get_or_insert(latency);
+            *shortest = latency.min(*shortest);
+            self.activity.acknowledged += 1;
+        }
         self.refusal_log
             .accepted(&entry.message.message.topic, time.now().monotonic);
         if let MessageOutcome::Dropped(policy) = outcome {

@@ -31,6 +31,7 @@ const UP: LinkState = LinkState::Up {
     idle_for: Duration::ZERO,
     limits: ConnectionLimits {
         window: 100,
+        connections: 1,
         maximum_packet_size: None,
         maximum_qos: QoS::ExactlyOnce,
         retain_available: true,

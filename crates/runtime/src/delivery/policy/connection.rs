@@ -188,7 +188,8 @@ impl Blame for ConnectionBlame {
             cx.scheduler.retry_suspected(cx.now());
         }
         (self.session).accepted(is_proof.then_some((key, attempt.size)));
-        self.refusal = None;
+        // While the broker closes one connection, the others still answer the messages that they have.
+        (self.refusal).take_if(|(.., at)| !cx.link.has_several_connections() || offer.at > *at);
         match (offer.kind, &attempt.evidence) {
             (OfferKind::SizeProbe, Some(evidence)) => cx.scheduler.suspect(key, evidence.clone()),
             (OfferKind::Probe, evidence) => {

@@ -10,6 +10,8 @@ pub(crate) struct LinkTracker {
     link: LinkState,
     /// When the latest connection began, on the monotonic clock.
     up_since: Duration,
+    /// Whether the link had several connections when it was last up.
+    has_several_connections: bool,
     /// When the latest outage ended, on the monotonic clock. An overload is no outage.
     outage_ended: Duration,
     /// The connection of the latest offer, and when it began.
@@ -29,6 +31,7 @@ impl LinkTracker {
         Self {
             link: LinkState::Down,
             up_since: Duration::ZERO,
+            has_several_connections: false,
             outage_ended: Duration::ZERO,
             offered_on: (LinkState::Down, Duration::ZERO),
         }
@@ -36,6 +39,10 @@ impl LinkTracker {
 
     pub(crate) const fn get(&self) -> LinkState {
         self.link
+    }
+
+    pub(crate) const fn has_several_connections(&self) -> bool {
+        self.has_several_connections
     }
 
     pub(crate) const fn up_since(&self) -> Duration {
@@ -68,11 +75,13 @@ impl LinkTracker {
         let LinkState::Up {
             after_refusal,
             idle_for,
+            limits,
             ..
         } = link
         else {
             return None;
         };
+        self.has_several_connections = limits.connections > 1;
         self.up_since = now.saturating_sub(idle_for);
         if before != LinkState::Overloaded {
             self.outage_ended = now;

@@ -136,3 +136,40 @@ fn what_the_limits_or_the_service_do_not_allow_is_reported() {
     }
     good(&with("limits: { max_filters: 3 }"));
 }
+
+#[test]
+fn several_connections_are_refused_where_they_cannot_work() {
+    let both_ways = |fields: &str| text(&format!("connections: 3, {fields}"), &["a"], "t");
+    let with = |fields: &str| {
+        both_ways(fields)
+            .split_once("  down:")
+            .unwrap()
+            .0
+            .to_owned()
+    };
+    for (text, expected) in [
+        (both_ways(""), "can only publish"),
+        (
+            with("preset: thingsboard"),
+            "one connection for each device",
+        ),
+        (with("url: [mqtts://h, mqtts://i]"), "different brokers"),
+        (
+            with("protocol: 3.1.1").replace("topic:", "qos: 2, topic:"),
+            "set `qos: 1`",
+        ),
+        (
+            with("url: mqtt://localhost").replace("client_id: a", "client_id: d-c3"),
+            "with the client id `d-c3`",
+        ),
+    ] {
+        let (config, report) = validate(&text);
+        let shown = report.render(ColorMode::Plain);
+        assert!(
+            config.is_none() && shown.contains(expected),
+            "{expected}: {shown}"
+        );
+    }
+    let config = good(&with("preset: aws-iot"));
+    assert_eq!(config.routes[0].bindings[0].max_in_flight.get(), 3_300);
+}

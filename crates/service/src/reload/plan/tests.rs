@@ -172,3 +172,13 @@ async fn i33_another_client_id_is_refused_where_the_old_one_would_keep_its_share
         assert!(refusals.is_empty(), "{refusals:?}");
     }
 }
+
+#[tokio::test]
+async fn another_number_of_connections_needs_a_restart_and_keeps_the_queue() {
+    let plan = between(&[], &[("username: a", "username: a, connections: 8")]).await;
+    assert_eq!(plan.restart, ["connections"]);
+    assert!(
+        plan.refusals.is_empty() && plan.queues.is_empty(),
+        "{plan:?}"
+    );
+}

@@ -25,6 +25,7 @@ impl MemorySink {
         let options = broker.options();
         let limits = ConnectionLimits {
             window: u16::MAX,
+            connections: 1,
             maximum_packet_size: None,
             maximum_qos: QoS::ExactlyOnce,
             retain_available: options.retained.is_some(),
