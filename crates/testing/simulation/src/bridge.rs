@@ -293,7 +293,10 @@ impl Bridge {
             let sink = sink_of(binding);
             sessions.insert(
                 name(&sink),
-                session(binding.host, &sink, plan.protocols[at]),
+                SessionConfig {
+                    connections: plan.connections.unwrap_or(1),
+                    ..session(binding.host, &sink, plan.protocols[at])
+                },
             );
         }
         let mut routes: Vec<_> = routes.filter(|route| !route.bindings.is_empty()).collect();

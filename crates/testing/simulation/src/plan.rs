@@ -77,6 +77,8 @@ pub struct Plan {
     pub source_limit: usize,
     /// The MQTT version for each destination.
     pub protocols: [ProtocolLevel; 2],
+    /// The setting `connections` of the destinations. No seed sets this: tests and scenarios do.
+    pub connections: Option<u8>,
     /// The Maximum Packet Size that the destinations announce on MQTT 5.
     pub max_packet_size: Option<u32>,
     /// The links that differ from the default, by host.
@@ -394,6 +396,7 @@ impl Plan {
         }
         faults.sort_by_key(|fault| fault.at);
         let mut plan = Self {
+            connections: None,
             seed,
             bottleneck: None,
             mode,

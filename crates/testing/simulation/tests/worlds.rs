@@ -249,6 +249,21 @@ fn i17_a_line_that_is_cut_every_two_seconds_pauses_no_delivery_for_ten() {
     all_pass(worlds.into_iter());
 }
 
+#[test]
+#[ignore = "long suite: it runs many worlds"]
+fn worlds_with_several_connections_keep_the_promises() {
+    let seeds = (0..24).filter(|seed| Bottleneck::of(*seed).is_none());
+    all_pass(seeds.map(|seed| {
+        let plan = Plan {
+            connections: Some(3),
+            ..Plan::of(seed)
+        };
+        let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("connections-{seed}.yaml"));
+        fs::write(&file, plan.to_scenario()).unwrap();
+        file.display().to_string()
+    }));
+}
+
 fn halted_beside_a_spare() -> Plan {
     Plan::read(&scenario("bases/halted_beside_a_spare.yaml")).unwrap()
 }

@@ -172,6 +172,10 @@ impl Judge<'_> {
             let excuse = excuse_for_refusals(of_topic)
                 .or(topics_wait.filter(|_| !is_late_in_topic))
                 .or(Exception::first_of([
+                    (
+                        plan.connections > Some(1) && !is_late_in_topic,
+                        Exception::OrderByKey,
+                    ),
                     (is_replay, Exception::OrderRetainedReplay),
                     (
                         is_redelivered && (is_torn || has_expired || self.drops(dropped)),

@@ -114,6 +114,7 @@ impl Plan {
             ephemeral: false,
             source_limit: 100_000,
             protocols: [draw.pick(&protocols), draw.pick(&protocols)],
+            connections: None,
             max_packet_size: None,
             links: BTreeMap::from([(SOURCE, source)]),
             bindings: Vec::new(),

@@ -214,6 +214,7 @@ impl Bottleneck {
             ephemeral: false,
             source_limit: DEFAULT_QUEUE,
             protocols: [protocol, ProtocolLevel::V5],
+            connections: None,
             max_packet_size: None,
             links: BTreeMap::from([
                 (SOURCE, near),

@@ -9,6 +9,8 @@ use crate::chaos::meters;
 /// The largest number of messages in a bundle. This carries 100 a second over a line of 600 ms,
 /// with room to catch up.
 const BUNDLE: u64 = 1_000;
+/// The setting `connections` of [`Profile::Connections`].
+const CONNECTIONS: u64 = 4;
 /// The route and the binding that an operator pauses and edits. An edit adds `-N` to the name of the
 /// binding; the history has the name without it.
 pub(crate) const OPERATED_BINDING: (&str, &str) = ("up", "cloud");
@@ -52,6 +54,8 @@ pub enum Profile {
     Meters,
     /// The same with two replicas, and their state in PostgreSQL
     MeterReplicas,
+    /// Like plain, with four connections to the destination
+    Connections,
 }
 
 /// A process of a run. The bridge reaches each server over a line of its own.
@@ -134,11 +138,12 @@ impl Profile {
         if self == Self::Qos2 { 2 } else { 1 }
     }
 
-    /// How many messages can be unanswered on a connection to `node`.
+    /// How many messages can be unanswered on the connections to `node`.
     pub(crate) fn window(self, node: Node) -> u64 {
         match (self, node) {
             (Self::Bundles, Node::Cloud) => BUNDLE,
             // The Receive Maximum of Mosquitto.
+            (Self::Connections, Node::Cloud) => CONNECTIONS * 20,
             _ if self.is_mqtt(node) => 20,
             // The default of `max_in_flight`.
             _ => 1_000,
@@ -220,6 +225,7 @@ impl Profile {
                 sessions["cloud"]["protocol"] = json!("3.1.1");
             }
             Self::Qos2 => up["from"]["qos"] = json!(2),
+            Self::Connections => sessions["cloud"]["connections"] = json!(CONNECTIONS),
             Self::Outbox => up["delivery"] = json!("outbox"),
             Self::FanOut => {
                 sessions["mirror"] = mqtt(Node::Mirror);

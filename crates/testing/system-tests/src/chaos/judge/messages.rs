@@ -242,6 +242,9 @@ impl<'a> FlowJudge<'a> {
                 () if !self.plan.profile.is_mqtt(self.flow.to) => {
                     (!is_late_in_topic).then_some(Exception::OrderByKey)
                 }
+                () if self.plan.profile == Profile::Connections && !is_late_in_topic => {
+                    Some(Exception::OrderByKey)
+                }
                 () if self.plan.profile == Profile::Qos2 && sent.retain && !is_late_in_topic => {
                     Some(Exception::OrderRetainedQos2)
                 }
