@@ -40,9 +40,10 @@ pub struct RunningBinding {
     pub(crate) clock: Arc<dyn Clock>,
     /// Wakes the worker when there may be something to do.
     pub(crate) wake: Arc<Notify>,
-    /// The steps of the latest configuration. The lane may still wait for its new settings.
+    /// The steps of the latest configuration. They apply at once, even if the lane still runs with
+    /// its old settings.
     steps: RwLock<Option<BindingSteps>>,
-    /// Puts that the worker does not know of yet.
+    /// Pending writes to the store. The worker takes them from here and awaits their results.
     puts: Mutex<Vec<(EntryHandle, StoreFuture<Seq>)>>,
     lane: Mutex<Lane>,
     sink_slots: Mutex<SinkSlots>,
@@ -53,7 +54,8 @@ struct SinkSlots {
     /// `None` when the worker of the binding has ended.
     now: Option<Arc<dyn Sink>>,
     next: Option<(Arc<LaneConfig>, SessionShare, Arc<dyn Sink>)>,
-    /// The next settings have new metrics, because the binding was renamed or has returned.
+    /// Whether the next settings have new metrics, because the binding was renamed, or was removed
+    /// and added again.
     has_new_metrics: bool,
 }
 
@@ -94,7 +96,7 @@ impl RunningBinding {
         }
     }
 
-    /// The names of its route and of itself.
+    /// The name of the route and the name of the binding.
     pub fn key(&self) -> BindingKey {
         self.key.read().clone()
     }
@@ -207,7 +209,8 @@ pub(crate) fn dispatch(
     let (mut parts, mut destinations) = (Vec::new(), Vec::new());
     for (binding, token) in bindings.iter().zip(tokens) {
         let mut lane = binding.lock();
-        // A run has one reading of the clock, and a worker on another thread may have a later one.
+        // The intake reads the clock once for several messages. A worker on another thread may have
+        // given the lane a later time since, and the lane's time must not go back.
         if now.monotonic >= lane.now() && now != lane.time().now() {
             lane.advance_time(now, || binding.clock.jumps());
         }

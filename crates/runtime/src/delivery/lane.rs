@@ -87,8 +87,9 @@ pub(crate) enum LaneEffect {
     Settle { done: Vec<Seq>, retained: bool },
     /// The binding has settled its part of the message.
     Acknowledge(SettlementToken),
-    /// The destination has retained, under this topic, the message that was received at this time.
-    /// Without a token, the message was stored.
+    /// The destination has accepted a retained message. The pair is its topic and the time at which
+    /// the bridge received it. The token is `None` if it was already settled when the message was
+    /// stored.
     Retained((Topic, Timestamp), Option<SettlementToken>),
     /// Leave the message with the source, which delivers it again.
     Leave(SettlementToken),
@@ -117,7 +118,7 @@ pub(crate) struct Lane {
     writes: WritePolicy,
     memory: MessageMemory,
     keys: KeyMemory,
-    // The work that is begun.
+    // Reads, writes and reports in progress.
     prefetcher: Prefetcher,
     writer: StoreWriter,
     reporter: Reporter,
@@ -186,7 +187,8 @@ impl Lane {
             self.leave_after_reload();
             self.offer_next(offers, usage);
         }
-        // The usage of the store is right only after the earlier effects.
+        // Choose a write only when no effect is pending. A pending effect may change the usage of
+        // the store, which decides whether there is room.
         if self.effects.is_empty() {
             self.write_next(usage);
         }
@@ -235,7 +237,8 @@ impl Lane {
         entry.live_first = self.passes_the_queue(message);
         let is_due = self.is_write_due(&entry);
         if let Some(token) = entry.token.as_mut().filter(|_| is_due) {
-            // The source waits for the store now, so other bindings cannot help it by writing.
+            // This message is acknowledged only after its write. It stops counting toward the
+            // source's window, because early writes at other bindings would not speed that up.
             token.release_window();
         }
         let writes = is_due
@@ -249,7 +252,7 @@ impl Lane {
         (self.entries.insert(entry), writes)
     }
 
-    /// Adds a message that has arrived, and gives it up.
+    /// Adds a message that has arrived, and turns it into a dead letter at once.
     pub(crate) fn arrive_failed(
         &mut self,
         message: &Arc<StoredMessage>,
@@ -295,7 +298,8 @@ impl Lane {
         let before = std::mem::replace(&mut self.config, config);
         self.reporter.reconfigure(self.config.clone());
         self.settings = self.config.policy_settings();
-        // Messages that wait in the sink for their batch still have the old `linger`.
+        // Messages that wait in the sink for their batch still have the old, longer `linger`.
+        // Recall them, so that they are offered again with the new one.
         if self.config.spec.envelope.linger() < before.spec.envelope.linger() {
             self.window.pause_and_recall(self.now());
         }
@@ -331,19 +335,23 @@ impl Lane {
             entry.order_key = self.config.order_key(&entry.message);
             (entry.retain, entry.failures, entry.live_first) = Default::default();
             if let DeliveryState::Retained = entry.delivery {
-                // It is sent again after the older value, and so counts as delivered twice (I24).
+                // This retained message was delivered, but has not settled. It is sent again after
+                // the older message of its topic, and so is counted as delivered twice. Count it as
+                // carried over too, so that the ledger balances (I24).
                 self.config.metrics.add_carried_over(1);
             }
             if let DeliveryState::Parked | DeliveryState::Retained = entry.delivery {
                 entry.delivery = DeliveryState::Waiting;
             }
-            // An original stays while the results of its steps wait for the store. Otherwise the steps would run again (I21).
+            // Stored entries are dropped here and read again. The exception is a message whose step
+            // results are not stored yet: if it were read again, the steps would run twice (I21).
             entry.seq().is_none() || matches!(entry.delivery, DeliveryState::Done)
         });
     }
 
-    /// Whether the work on the lane has ended: every message has settled or is left with its
-    /// source. Before a restart, it is enough that no answer is missing.
+    /// Whether the worker is finished with this lane: every message has settled or is left with its
+    /// source. For a restart, it is enough that the destination and the store have answered all
+    /// requests.
     pub(crate) fn has_ended(&self) -> bool {
         let awaits_answers = self.stop_deadline().is_none_or(|at| self.now() < at);
         if (awaits_answers && self.entries.has(EntryGroup::InFlight)) || !self.writer.is_idle() {
@@ -404,7 +412,8 @@ impl Lane {
         }
     }
 
-    /// A message has to wait. If it is stored, it is a message of the queue from now on.
+    /// Called when a new message has to wait. If it is already stored, it counts as queued from now
+    /// on.
     fn join_queue(&mut self, handle: EntryHandle) {
         if let Some(entry) = self
             .entries
@@ -435,8 +444,9 @@ impl Lane {
             .any(is_queued)
     }
 
-    /// When a stop does not wait for answers any more. An offer may be old although its request is
-    /// new, if the message has waited in the sink for its key or for its bundle.
+    /// The time at which a stopping lane stops waiting for answers. The age of the oldest offer is
+    /// ignored if messages wait in the sink for their key or their bundle, because the sink may
+    /// only just have sent an old offer.
     fn stop_deadline(&self) -> Option<Duration> {
         let waits_in_sink = || self.config.orders_by_key() || self.config.spec.bundling().is_some();
         let oldest = self.entries.oldest_offer().filter(|_| !waits_in_sink());

@@ -1,12 +1,14 @@
 //! Finds the messages on which a broker closes the connection. Some brokers refuse in this way (I06).
 //!
-//! If a connection ends while one message is in flight, this is a *strike* against the message. From
-//! then on, messages like the accepted ones go first. Every other message is a *probe*: it is sent
-//! alone, when the [budget](ProbeBudget) allows the loss of another connection.
+//! If a connection ends while one message is in flight, this is a *strike* against the message.
+//! From then on, messages go first if the broker has already accepted their topic and their size.
+//! Every other message is a *probe*: it is sent alone, when the [budget](ProbeBudget) allows the
+//! loss of another connection.
 //!
-//! The second strike counts only if the session has accepted a message since the first, which an
-//! outage does not allow. The third is a refusal. If there are no other messages, three connections
-//! that were stable until the probe are a refusal too.
+//! A second strike counts only if the broker has accepted another message since the first. So an
+//! outage never adds strikes. At the third strike, the message counts as refused. If there are no
+//! other messages, it also counts as refused when its probes have ended three connections that were
+//! stable until then.
 
 use std::collections::HashMap;
 use std::hash::BuildHasher;
@@ -33,12 +35,12 @@ const BUSY_FACTOR: u32 = 8;
 pub(crate) struct PoisonDetector {
     /// The number of accepted messages.
     accepted: u64,
-    /// For the hash of each accepted topic, `accepted` at its latest message. When the first map is
-    /// full, it replaces the second.
+    /// For the hash of each accepted topic, the value of `accepted` after its latest message. When
+    /// the first map is full, it replaces the second.
     topics: [HashMap<u64, u64, RandomState>; 2],
     hasher: RandomState,
-    /// `accepted` when the broker began to refuse a topic that it had accepted. Its access rules have
-    /// changed then, so a topic is trusted only if it was accepted later.
+    /// The value of `accepted` when the broker began to refuse a topic that it had accepted. Its
+    /// access rules have changed then, so a topic is trusted only if it was accepted later.
     trusted_after: u64,
     /// The size of the largest accepted message.
     largest: u64,
@@ -47,17 +49,17 @@ pub(crate) struct PoisonDetector {
     /// The broker has refused a topic by closing, so one strike is enough for an unknown topic.
     closes_on_topics: bool,
     probes_left: u8,
-    /// `accepted` at the latest strike, and its time.
+    /// The value of `accepted` at the latest strike, and the time of that strike.
     last_strike: Option<(u64, Duration)>,
     budget: ProbeBudget,
 }
 
-/// Limits the connections that probes cost. After a lost probe, the next one waits for as long as
-/// the session could not send. The pause shrinks slowly, because a broker that limits connects makes
-/// only some of them expensive.
+/// Limits how often probes end the connection. After a probe has ended it, the next probe waits for
+/// as long as the reconnect took. The pause shrinks only slowly, because a broker that limits the
+/// rate of connections delays only some of the reconnects.
 #[derive(Debug, Default)]
 struct ProbeBudget {
-    /// When the lost probe was sent, until there is a new connection.
+    /// When the probe that ended the connection was sent. Cleared at the reconnect.
     lost_at: Option<Duration>,
     reconnected_at: Duration,
     pause: Duration,
@@ -80,8 +82,8 @@ pub(crate) struct PoisonEvidence {
     smallest: Option<u64>,
     /// The time of the first strike.
     since: Option<Duration>,
-    /// While no message is accepted: the time of the next probe, and the age that the connection
-    /// needs for it.
+    /// The earliest time of the next probe, and how long the connection must have been up by then.
+    /// Both apply only while the broker accepts no other message.
     not_before: Duration,
     min_uptime: Duration,
 }
@@ -164,7 +166,8 @@ impl PoisonDetector {
         recent.remove(&hash).or(older.remove(&hash)).is_some()
     }
 
-    /// Whether messages that are unlike the accepted ones are sent as probes.
+    /// Whether messages are sent as probes if the broker has not accepted their topic or their size
+    /// yet.
     pub(crate) const fn is_probing(&self) -> bool {
         self.probes_left > 0
     }
@@ -198,8 +201,8 @@ impl PoisonDetector {
         evidence.strikes == 0 || evidence.confirming || evidence.accepted_at_latest != self.accepted
     }
 
-    /// Set if the size of a suspect may be the cause, and no other key shows that the connection
-    /// works. Then a message of the same key below this size has to show it.
+    /// Returns the size of a suspect if that size may be the cause, and no other key shows that the
+    /// connection works. A smaller message of the same key is then sent to test the connection.
     pub(crate) fn size_to_probe(&self, evidence: &PoisonEvidence) -> Option<u64> {
         let is_stuck =
             (evidence.inconclusive > 0 || evidence.strikes > 1) && !self.is_conclusive(evidence);
@@ -279,7 +282,8 @@ impl PoisonDetector {
                 .is_some_and(|limit| limit - limit / 4 <= strike.size),
             PoisonCause::Topic | PoisonCause::Message => self.closes_on_topics && known.is_none(),
         };
-        // Its topic flows, so it gets its second chance in the queue and is not deferred (I10).
+        // The broker accepts other messages of this topic, and a deferral would make them wait. So
+        // this message is retried from the queue until its retry window is over (I10).
         let has_time_left = cause == PoisonCause::Message
             && evidence
                 .since
@@ -377,7 +381,8 @@ impl Strike<'_> {
         self.sent_at.saturating_sub(self.connected_at) >= self.retry_interval / 2
     }
 
-    /// Whether such a connection then ended within a tenth of its age.
+    /// Whether the connection was old when the message was sent, and then ended quickly: within a
+    /// tenth of its age.
     fn was_stable(&self) -> bool {
         let before = self.sent_at.saturating_sub(self.connected_at);
         self.had_old_connection() && self.now.saturating_sub(self.sent_at) <= before / 10

@@ -1,4 +1,5 @@
-//! The decisions of a [lane](crate::delivery::lane), each in a part that is tested without one.
+//! The decisions of a [lane](crate::delivery::lane). Each policy is a separate type that can be
+//! tested without a lane.
 //!
 //! | question | policy |
 //! |---|---|

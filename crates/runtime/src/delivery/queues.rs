@@ -32,7 +32,7 @@ pub(crate) struct SharedNames(Arc<RwLock<Arc<QueueNames>>>);
 pub(crate) struct BindingQueues {
     pub(crate) store: Arc<dyn Store>,
     pub(crate) names: SharedNames,
-    /// The retained values that were offered to each session while a binding is retired.
+    /// The retained messages that were offered to each session while a binding is retired.
     pub(crate) offered: NewestValues,
     pub(crate) memory: Arc<RuntimeMemory>,
 }
@@ -73,8 +73,8 @@ pub fn merge_pages(pages: Vec<Vec<StoredEntry>>, from: ReadFrom) -> Vec<StoredEn
 // === impl BindingQueues ===
 
 impl BindingQueues {
-    /// The key of the queue with this name. An orphaned queue also has the id of its binding as a
-    /// name, if no other queue has.
+    /// The key of the queue with this name. An orphaned queue can also be named by the id of its
+    /// binding, if no other queue has that id.
     pub(crate) fn queue_key(&self, name: &BindingKey) -> BindingKey {
         self.resolve(&self.names.current(), name).into_owned()
     }
@@ -99,8 +99,9 @@ impl BindingQueues {
         })
     }
 
-    /// Notes a retained value that is offered for `queue`. Returns whether it has to lose its flag: the
-    /// queue is retired, and another binding has sent a newer value to the same session.
+    /// Records a retained message that is offered for `queue`. Returns whether it has to be sent
+    /// without its retain flag. That is the case if the queue is retired, and another binding has
+    /// sent a newer retained message of the topic to the same session.
     pub(crate) fn offer_value(
         &self,
         queue: &BindingKey,
@@ -167,7 +168,8 @@ impl DeliveryStore for BindingQueues {
         self.each(binding, |name| self.store.settle(name, done));
     }
 
-    /// Only the queue that has the entry finds it.
+    /// Applies the move to each queue of the binding. The queues that do not have the entry answer
+    /// `NotFound`.
     fn apply(&self, mut change: Move) -> StoreFuture<MoveResult> {
         let moves = self.each(&binding_of(&mut change).clone(), |name| {
             *binding_of(&mut change) = name.clone();
@@ -220,7 +222,8 @@ impl DeliveryStore for BindingQueues {
 }
 
 impl RetainedTimes for BindingQueues {
-    /// A dead letter under any of the names may be redriven later.
+    /// Records the time in each queue of the binding, because a dead letter from any of them may be
+    /// redriven later.
     fn retained(
         &self,
         binding: &BindingKey,
@@ -238,8 +241,9 @@ impl RetainedTimes for BindingQueues {
         let names = self.names.current();
         let queue = self.resolve(&names, binding);
         let waits = |name: &BindingKey| self.store.usage(name).waiting() > 0;
-        // A store may compare only redriven messages, because the others leave in their order. The
-        // messages of a queue that was moved here come late in the same way.
+        // A store may check only redriven messages, because all others are sent in order. But
+        // messages of a reassigned queue can be out of order too. So while such messages wait, the
+        // message is passed to the store as a redriven one.
         let may_be_late = names.parts(&queue).iter().skip(1).any(waits);
         let late = may_be_late.then(|| message.clone().redriven(message.id));
         let message = late.as_ref().unwrap_or(message);

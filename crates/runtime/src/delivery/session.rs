@@ -1,10 +1,10 @@
 //! The state that all bindings to one destination session share: how many messages are being sent,
 //! and which binding may send alone.
 //!
-//! Some brokers refuse a message by closing the connection. Only if a single message of the session
-//! was being sent is it clear which one was refused. So after such an end the session sends one
-//! message at first, and doubles the number after each accepted one. For a
-//! [probe](crate::delivery::poison), a binding waits for a turn, in which no other binding sends.
+//! Some brokers refuse a message by closing the connection. The refused message is known only if it
+//! was the only one in flight. So after such a close the session sends one message at first, and
+//! doubles the number after each accepted one. For a [probe](crate::delivery::poison), a binding
+//! waits for a turn, in which no other binding sends.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;

@@ -52,7 +52,8 @@ struct BindingWorker<'a> {
     admission: Option<BoxFuture<'a, ()>>,
     answers: Answers,
     store: &'a mut StoreRequests,
-    /// The place of the lane among those that wait for an overdraft.
+    /// The pending request for an overdraft. It is kept between wake-ups, so that the lane keeps
+    /// its place among the waiting lanes.
     overdraft: Option<BoxFuture<'static, Option<Overdraft>>>,
     /// Results that the lane does not know yet.
     completed: Vec<Completion>,
@@ -72,14 +73,15 @@ struct StoreRequests {
 enum Completion {
     Store(EntryHandle, Result<Option<Seq>, StoreError>),
     Defer(DeferralId, Result<(), StoreError>),
-    /// With the permit for the read.
+    /// The result of a read, and the permit that limits concurrent reads.
     Read(
         Result<Vec<StoredEntry>, StoreError>,
         Option<OwnedSemaphorePermit>,
     ),
     Memory(Overdraft),
-    /// No older value can replace a retained message any more. Without a token, the store has
-    /// failed: the source sends the message again.
+    /// A delivered retained message can be acknowledged, because no older message can replace it
+    /// any more. The token is `None` if the store has failed; the source then sends the message
+    /// again.
     Retained(Option<SettlementToken>),
 }
 
@@ -125,7 +127,8 @@ pub(crate) async fn run(binding: Arc<RunningBinding>, stopping: CancellationToke
             break;
         }
     }
-    // Only the sources of retained messages are left to be acknowledged.
+    // Delivered retained messages may still wait for the store. Acknowledge them before the worker
+    // ends.
     while let Some(completion) = store.others.next().await {
         if let Completion::Retained(Some(token)) = completion {
             token.settled();
@@ -152,7 +155,8 @@ impl<'a> BindingWorker<'a> {
             if self.link != before {
                 change = sink.changed(self.link);
             }
-            // An early wake-up is cheaper than a new timer for each message.
+            // A running timer is only moved to an earlier time. Waking up too early is cheaper than
+            // resetting the timer for each message.
             let deadline = Instant::now() + idle;
             if timer.is_elapsed() || deadline < timer.deadline() {
                 timer.as_mut().reset(deadline);
@@ -282,7 +286,8 @@ impl<'a> BindingWorker<'a> {
                     self.retained(&mut lane, &topic, received, token);
                 }
                 Some(LaneEffect::Leave(token)) => {
-                    // The source may reconnect for this message, so it gets the acknowledgements first.
+                    // Leaving a message may make the source reconnect, so pass on the pending
+                    // acknowledgements first.
                     drop(std::mem::take(&mut settled));
                     token.leave();
                 }
@@ -316,7 +321,8 @@ impl<'a> BindingWorker<'a> {
         (!lane.has_ended()).then(idle)
     }
 
-    /// Waits for the memory that the lane lacks, and frees the room that a burst has left.
+    /// Requests an overdraft if the lane needs one, and frees the unused capacity of the lists
+    /// after a burst.
     fn adjust_memory(&mut self, memory: &MessageMemory) {
         if memory.needs_overdraft() != self.overdraft.is_some() {
             self.overdraft = memory
@@ -364,7 +370,8 @@ impl<'a> BindingWorker<'a> {
             let (sink, link, store, key) = (self.sink, self.link, store.clone(), key.clone());
             let reported = self.send(lane);
             if reported != Reported::Nothing {
-                // An older message of its key may have to wait now, so the lane has to choose again.
+                // The sink has just answered other messages. An older message of this key may have
+                // to be retried now, so take this offer back and let the lane choose again.
                 lane.answered(handle, Ok(Answer::Unanswered(Unanswered::Recalled)));
                 return reported;
             }
@@ -372,7 +379,8 @@ impl<'a> BindingWorker<'a> {
             let admission = async move {
                 OptionFuture::from(earlier).await;
                 let has_newer = has_newer.await.ok();
-                // On a new connection, older messages without an answer go first.
+                // Do not send if the connection has changed during the lookup: older unanswered
+                // messages have to be sent again first.
                 match has_newer
                     .filter(|_| sink.link() == link && store.queue_ownership().may_send(&key))
                 {
@@ -403,8 +411,8 @@ impl<'a> BindingWorker<'a> {
         self.admit(lane, admission)
     }
 
-    /// Begins an admission. The lane learns at once which messages were not admitted, or later ones
-    /// could pass them.
+    /// Starts to hand messages to the sink. The messages that the sink rejects are reported to the
+    /// lane at once, because later messages could otherwise overtake them.
     fn admit(&mut self, lane: &mut Lane, mut admission: BoxFuture<'a, ()>) -> Reported {
         if (&mut admission).now_or_never().is_none() {
             self.admission = Some(admission);
@@ -427,7 +435,7 @@ impl<'a> BindingWorker<'a> {
     }
 
     /// The destination has retained a message. Its source is acknowledged when neither another
-    /// replica nor a restart can replace the value with an older one from the store (I08).
+    /// replica nor a restart can replace it with an older message from the store (I08).
     fn retained(
         &mut self,
         lane: &mut Lane,
@@ -443,7 +451,8 @@ impl<'a> BindingWorker<'a> {
             (Some(token), Some(shared), _) => self.track(shared, |done| {
                 Completion::Retained(done.ok().map(|()| token))
             }),
-            // Live messages go on if the disk fails.
+            // Acknowledge even if the flush fails, so that a failing disk does not stop live
+            // messages.
             (Some(token), None, Some(flush)) => {
                 self.track(flush.clone().boxed(), |_| Completion::Retained(Some(token)));
             }

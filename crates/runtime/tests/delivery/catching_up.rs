@@ -28,7 +28,7 @@ async fn after_an_outage(waiting: usize, order: CatchUpOrder) -> Fixture {
 async fn what_has_waited_goes_at_its_rate_and_in_its_order() {
     let fixture = after_an_outage(100, CatchUpOrder::OldestFirst).await;
     let accepted = || fixture.sink().accepted().len();
-    // The checks are between the messages, which leave every 20 ms.
+    // A message is sent every 20 ms. Wait 10 ms, so that each check falls between two messages.
     sleep(Duration::from_millis(10)).await;
     let began = accepted();
     assert!((1..=2).contains(&began), "{began}");

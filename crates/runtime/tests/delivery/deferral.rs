@@ -240,7 +240,8 @@ async fn i10_a_restart_within_the_window_goes_on_with_it() {
     wait_until("offered again", || fixture.sink().offered() == 1).await;
     wait_until("quiet", || fixture.binding(0).open == 0).await;
     assert_eq!(fixture.waiting(0), (0, 1, 0), "ten minutes are within it");
-    // The attempts after 12 and 14 minutes are within it too, and the one after 16 is not.
+    // The attempts after 12 and 14 minutes are still within the retry window. The attempt after 16
+    // minutes is not.
     sleep(MINUTE * 5 + SECOND * 59).await;
     assert_eq!(fixture.waiting(0), (0, 1, 0));
     sleep(SECOND * 2).await;
@@ -382,7 +383,8 @@ async fn i03_every_code_in_the_middle_of_a_full_window_is_its_messages_own() {
         }
         if byte == 0x87 {
             wait_until("deferred", || fixture.waiting(0).1 == deferred).await;
-            // The next codes also refuse this message, on the next connection.
+            // The next round retries this message on a new connection. It is then refused with
+            // 0x88, and becomes a dead letter.
             deferred -= 1;
         }
         if byte == 0x88 {

@@ -40,8 +40,8 @@ pub(crate) fn key(binding: &str) -> BindingKey {
     BindingKey::new(name("route"), name(binding))
 }
 
-/// How long to wait for an expected event. A worker wakes after 30 s in any case (I11). This time is
-/// shorter, so that the timer hides no missing wake-up.
+/// How long to wait for an expected event. A worker wakes after 30 s in any case (I11). This time
+/// is shorter, so that a missing wake-up fails the test.
 const TIMEOUT: Duration = Duration::from_secs(25);
 /// How long a stop may wait for unsettled messages.
 const DRAIN: Duration = Duration::from_secs(60);
@@ -380,7 +380,7 @@ impl Fixture {
         }
     }
 
-    /// An outcome of which the trail has another number of messages than the counters.
+    /// Describes an outcome for which the trail and the counters disagree, if there is one.
     async fn trail_difference(&self, binding: usize) -> Option<String> {
         self.trail.flush().await;
         let of = |metric| self.metric(metric, binding, None);

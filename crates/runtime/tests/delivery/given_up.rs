@@ -152,7 +152,7 @@ async fn i13_no_more_of_a_queue_is_held_for_room_than_a_thousand_and_an_operator
         kept && held() >= 1_024 && fixture.binding(0).open == held()
     })
     .await;
-    // Messages that were already being sent at the limit are held too.
+    // The messages that were in flight when the limit was reached wait for room too.
     let most = 1_024 + 50;
     assert!(held() <= most, "{}", held());
     let control = fixture.control();

@@ -12,7 +12,8 @@ fn small_queue() -> Setup {
     Setup::new(DeliveryMode::StoreAndForward).queue(1, OnFull::Backpressure)
 }
 
-/// Delivers `count` messages, and waits until the first one is queued and the others are held.
+/// Delivers `count` messages, and waits until the first one is queued and the others wait in
+/// memory.
 async fn overflow(fixture: &Fixture, count: u64) {
     fixture.source.arrive_many(count.try_into().unwrap(), "t");
     fixture.acknowledges(1).await;

@@ -300,7 +300,7 @@ async fn a_job_on_a_disk_that_does_not_answer_can_be_cancelled() {
     fixture.control().cancel_job(job.id).unwrap();
     let job = ended(&fixture, &job).await;
     assert_eq!((&job.state, job.done), (&JobState::Cancelled, 0));
-    // The moves may have been made or not.
+    // The store has not answered, so it is unknown whether these entries were moved.
     let unanswered = job.failed.get("unanswered");
     assert!(unanswered.is_some_and(|count| *count > 0), "{job:?}");
     fixture.store.answer_moves(true);

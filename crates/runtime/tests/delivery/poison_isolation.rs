@@ -12,10 +12,11 @@ use crate::fixture::{Fixture, Setup};
 use crate::poison::{close_on_bad, reconnecting_until};
 
 const INTERVAL: Duration = Duration::from_secs(120);
-/// The number of the message that was found out.
+/// The number of the message on which the broker closes the connection.
 const BAD: u64 = 5;
 
-/// A binding that has found out its topic `bad`, and from then on receives no other topic.
+/// A binding that has learnt that the broker closes the connection on the topic `bad`. From then on
+/// it receives no other topic.
 struct Alone {
     fixture: Fixture,
     clock: Arc<ManualClock>,
@@ -63,7 +64,8 @@ impl Alone {
         .await;
     }
 
-    /// Lets time pass, and adds one more message of the topic, which joins the line.
+    /// Lets time pass, and adds one more message of the topic, which waits behind the deferred
+    /// ones.
     fn passes(&self, time: Duration) {
         self.clock.advance(time);
         self.fixture.source.arrive("bad");

@@ -26,7 +26,7 @@ fn retained(fixture: &Fixture) -> u64 {
         .arrive_with("state", |message| message.retain = true)
 }
 
-/// The value that a broker would retain after all messages that this sink has accepted.
+/// The payload that a broker would retain after all messages that this sink has accepted.
 fn value(fixture: &Fixture) -> String {
     let messages = fixture.sink().messages();
     let last = messages.iter().rev().find(|message| message.retain);
@@ -57,7 +57,7 @@ async fn i08_what_was_overtaken_before_a_restart_does_not_become_the_retained_va
         for _ in 0..restarts {
             let (_, data, _) = fixture.stop().await;
             fixture = Setup::new(DeliveryMode::StoreAndForward).data(data).start();
-            // It is still known after another refusal.
+            // After another refusal, the lane still knows that the message was overtaken.
             refuse_first(&fixture, 1, 0x87);
             fixture.sink().connect();
             fixture.is_in(0, "live").await;

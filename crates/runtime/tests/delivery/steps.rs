@@ -135,7 +135,7 @@ fn arrive(fixture: &Fixture, payloads: &[&str]) {
     }
 }
 
-/// Waits until a destination has as many messages, and compares them.
+/// Waits until a destination has as many messages as `expected`, and compares them.
 async fn gets(fixture: &Fixture, n: usize, expected: &[&str]) {
     let sink = &fixture.sinks[n];
     wait_until("the messages", || sink.messages().len() >= expected.len()).await;

@@ -35,20 +35,20 @@ pub enum GiveUpError {
     BeingSent,
 }
 
-/// Drops waiting messages that were read from the store while this value exists. A binding must
-/// have only one at a time.
+/// Lets an operator drop waiting messages. The messages must be read from the store while this
+/// guard exists. A binding must have only one such guard at a time.
 #[derive(Debug)]
 pub struct BindingPurge(Arc<RunningBinding>);
 
 impl BindingPurge {
-    /// Call this before the read.
+    /// Begins a purge. Call this before reading the messages from the store.
     pub fn begin(binding: Arc<RunningBinding>) -> Self {
         binding.lock().begin_purge();
         Self(binding)
     }
 
-    /// Drops an entry of the queue or of the deferred messages, and returns whether it has. If not,
-    /// the message is in flight or has moved, and a later read shows where it is.
+    /// Drops an entry of the queue or of the deferred messages, and returns whether it was dropped.
+    /// If not, the message is in flight or has moved, and a later read shows where it is.
     pub fn drop_entry(&self, entry: &StoredEntry) -> bool {
         let binding = &self.0;
         let mut lane = binding.lane();
@@ -56,12 +56,13 @@ impl BindingPurge {
             && if let Ok(message) = &entry.message {
                 lane.purge_waiting(entry.seq, message, entry.deferred.as_ref())
             } else {
-                // The lane skips an entry that it cannot read.
+                // The lane never loads an unreadable entry, so only the store has to remove it.
                 lane.config().metrics.dropped_queued(DropPolicy::Purged);
                 true
             };
         if is_dropped {
-            // The worker settles it too, but perhaps after the caller's next flush.
+            // The worker also removes the entry from the store, but perhaps only after the caller's
+            // next flush. Remove it here, so that the flush includes it.
             binding.store.settle(&binding.queue_key, &[entry.seq]);
         }
         is_dropped
@@ -157,7 +158,7 @@ impl RunningBinding {
         new
     }
 
-    /// Whether the queue is being sent, so that it becomes shorter without help.
+    /// Whether the binding is sending, so that its queue gets shorter without an operator's action.
     pub fn is_sending(&self) -> bool {
         self.lock().phase().sends()
     }
@@ -264,8 +265,9 @@ pub fn inject(
         });
     }
     if let Some(binding) = bindings.first() {
-        // The message may have the session of a source whose puts wait for a common sync. A resend would then
-        // get only one window of messages into the queue for each of these waits.
+        // The message may carry the session name of a source whose writes are delayed to share one
+        // disk sync. Turn that delay off. Otherwise a resend would wait for it after each window of
+        // messages.
         (binding.store.store.resources()).delay_puts(&message.session, None);
     }
     put(message, destinations, &parts);

@@ -76,7 +76,7 @@ impl RunningBinding {
     pub(crate) fn read_again(&self) {
         let mut lane = self.lane();
         let mut outlets = self.outlets();
-        // New settings that wait to take effect do this too.
+        // If new settings are pending, the lane restarts and reads its queue again anyway.
         if let (Some(sink), None) = (outlets.now.clone(), &outlets.next) {
             let share = lane.session().join(self.wake.clone());
             lane.lifecycle().set_restarting(true);
@@ -112,7 +112,8 @@ impl RunningBinding {
             let usage = self.usage();
             lane.restart(config.clone(), share, &usage);
             if std::mem::take(&mut outlets.has_new_metrics) {
-                // The ledger of the new name begins with all messages that have not ended (I24).
+                // The new metrics start at zero. Count all stored and in-memory messages as carried
+                // over, so that the ledger balances (I24).
                 config.metrics.set_carried_over(&usage);
                 let in_memory = i64::try_from(lane.in_memory().count());
                 config

@@ -13,17 +13,18 @@ const ACTIVE: [EntryGroup; 3] = [
     EntryGroup::DeadLetterMove,
 ];
 const DELIVERED: [EntryGroup; 2] = [EntryGroup::Retained, EntryGroup::Done];
-/// In the order of eviction.
+/// The groups that are only a cache of the store, in the order in which they are evicted.
 const CACHED: [EntryGroup; 3] = [
     EntryGroup::Prefetched,
     EntryGroup::LiveFirst,
     EntryGroup::Parked,
 ];
-/// A key is spilled only behind at least this many parked messages.
+/// A key parks at least this many messages before further ones are spilled.
 const MIN_PARKED_PER_KEY: usize = 16;
 
 impl Lane {
-    /// The worker waits for the overdraft that the lane needs after [`Lane::next`] has returned `None`.
+    /// The lane's share of memory. After [`Lane::next`] has returned `None`, the worker checks here
+    /// whether it has to wait for an overdraft.
     pub(crate) const fn memory(&mut self) -> &mut MessageMemory {
         &mut self.memory
     }
@@ -72,7 +73,8 @@ impl Lane {
                 if let Some((seq, failures)) = entry.seq().zip(entry.failures) {
                     self.scheduler.keep_failures(seq, failures);
                 }
-                // The scheduler still knows a parked message.
+                // The prefetcher has to read the evicted message again, unless it is parked. The
+                // scheduler keeps the position of a parked message.
                 if let Some(seq) = entry.seq().filter(|_| group != EntryGroup::Parked) {
                     self.prefetcher.evicted(seq);
                 }
@@ -82,10 +84,13 @@ impl Lane {
 
     /// The cached messages that the lane can read again without any loss.
     fn evictable(&self) -> Vec<(EntryHandle, EntryGroup)> {
-        // The answer to a newer message may let the older ones of its key wait with it.
+        // Keep the waiting messages that are older than the newest message in flight. If that
+        // message is refused, the older messages of its key have to be parked with it.
         let mut in_flight = self.entries.of(EntryGroup::InFlight).rev();
         let newest = in_flight.find_map(|(_, it)| (!it.live_first).then(|| it.position()));
-        // Only a newer retained value has to know that an older one was offered.
+        // Eviction loses the flag `retain.offered`. Only a newer retained message of the same topic
+        // needs that flag, so it may be lost if no message is in flight, parked or waiting to
+        // settle.
         let has_no_newer = !self.entries.has(EntryGroup::InFlight)
             && !self.entries.has(EntryGroup::Retained)
             && self.scheduler.is_empty();
@@ -140,9 +145,10 @@ impl Lane {
         }
     }
 
-    /// Whether the queue waits for the retry of the deferred messages. They have half of their memory,
-    /// and most of them were refused in a row, so the destination may refuse everything. The rest of
-    /// the backlog would overflow into dead letters (I35).
+    /// Whether the queue has to wait until the deferred messages are retried. This is the case if
+    /// the waiting keys use half of their memory, and at least half of the deferred messages were
+    /// refused in a row. The destination may then be refusing everything. If the lane went on, the
+    /// rest of the backlog could not be deferred and would become dead letters (I35).
     pub(super) fn awaits_deferred(&self) -> bool {
         let deferred = self.deferrals.quantity().entries;
         self.config.orders_by_key()

@@ -78,7 +78,7 @@ impl LaneConfig {
             .unwrap_or_else(|| self.sent_to(message))
     }
 
-    /// The topic of a message at the destination, or else its own.
+    /// The topic of a message at the destination. If that is not valid, its topic at the source.
     fn sent_to(&self, message: &StoredMessage) -> Topic {
         self.destination_topic(message)
             .unwrap_or_else(|| message.message.topic.clone())
@@ -108,7 +108,7 @@ impl LaneConfig {
         time: &AgeTracker,
     ) -> Result<Outgoing, MappingError> {
         let stored = &entry.message;
-        // For a deferred message, its window decides how long it may wait.
+        // `queue.max_age` does not apply to a deferred message; `deferred.window` limits its wait.
         if entry.origin != EntryOrigin::Deferred && self.exceeds_max_age(stored.arrived(), time) {
             return Err(MappingError::Expired);
         }

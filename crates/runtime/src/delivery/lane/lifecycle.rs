@@ -1,4 +1,4 @@
-//! Whether a lane runs, and what operators and reloads want from it.
+//! Whether a lane is running, paused, stopping, removed or restarting.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use bridge_core::Timestamp;
 /// read from the source meanwhile, and a source drops messages that wait too long.
 const STOP_GRACE: Duration = Duration::from_secs(1);
 
-/// The reasons why a lane does not simply run.
+/// The flags that restrict the normal work of a lane.
 #[derive(Debug, Default)]
 pub(crate) struct LaneLifecycle {
     /// Since when an operator has paused the binding.
@@ -19,7 +19,8 @@ pub(crate) struct LaneLifecycle {
     stopped_at: Option<Duration>,
     /// The binding was removed from the configuration.
     is_removed: bool,
-    /// Nothing more is begun, because new settings take effect when nothing is in flight.
+    /// New settings are pending. They take effect when no message is in flight, so the lane begins
+    /// no new offer or read.
     restarting: bool,
 }
 
@@ -46,7 +47,7 @@ impl LaneLifecycle {
         self.paused = None;
     }
 
-    /// The configuration has the binding. Returns whether it was removed before.
+    /// Marks the binding as present in the configuration. Returns whether it was marked as removed.
     pub(crate) const fn mark_configured(&mut self) -> bool {
         let returns = std::mem::replace(&mut self.is_removed, false);
         if returns {
@@ -72,8 +73,9 @@ impl LaneLifecycle {
         self.stopped_at.is_some_and(|at| now < at + STOP_GRACE)
     }
 
-    /// Until when a stop waits for the answers to stored messages, if the oldest of them was offered
-    /// at `oldest`. So it does not wait for a destination that has been silent for long.
+    /// Until when a stopping lane waits for the answers to stored messages. The wait counts from
+    /// the oldest unanswered offer (`oldest`) if that was before the stop. So a destination that
+    /// stopped answering long ago does not delay the stop.
     pub(super) fn stop_deadline(&self, oldest: Option<Duration>) -> Option<Duration> {
         let at = self.stopped_at?;
         Some(oldest.map_or(at, |oldest| oldest.min(at)) + 2 * STOP_GRACE)

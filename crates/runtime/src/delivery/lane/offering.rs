@@ -27,7 +27,7 @@ const MAX_UNSAVED: u64 = 1_024;
 /// A message that has waited longer than this is part of a backlog. The rate of `catch_up` applies
 /// to it, and a stop leaves it in the queue.
 const BACKLOG_AGE: Duration = Duration::from_secs(5);
-/// So many keys may always wait after a fault. Beyond that, a new key is offered only if there is
+/// This many keys may always wait after a fault. Beyond that, a new key is offered only if there is
 /// memory to park it, because with `order_by: ""` each message is a key (I34).
 const GUARANTEED_KEYS: usize = 100;
 
@@ -46,7 +46,8 @@ enum Admission {
     ParkOversized,
     /// Older messages of its key are deferred.
     Defer(Reason),
-    /// Its window is over, and an offer would cost the connection.
+    /// It becomes a dead letter without an offer: its retry window is over, and the broker would
+    /// close the connection on it.
     GiveUp(Reason, &'static str),
 }
 
@@ -150,7 +151,8 @@ impl Lane {
         let (key, gate) = (entry.key(), self.scheduler.gate(entry.key()));
         let passes_deferred = entry.seq().is_none() && !self.config.orders_by_key();
         let is_behind_others = scheduled.is_none() && self.scheduler.holds(key, passes_deferred);
-        // A live message that passes deferred ones must not change their gate.
+        // A live message may pass the deferred messages of its key. It must not become a probe
+        // then, because that would overwrite the gate with their retry time.
         let may_probe = scheduled.map_or(gate.is_none(), |next| !next.kind.is_probe());
         match (self.scheduler.refusal(key), gate) {
             _ if is_behind_others && self.scheduler.spilled(key).is_some() => Admission::Park(None),
@@ -196,10 +198,12 @@ impl Lane {
         self.may_offer()
             && self.blame.has_room()
             && !self.lifecycle.is_stopping()
-            // The queue counts as blocked until its first message has an answer (I12).
+            // The queue is reported as blocked until its first message has an answer, so that
+            // message should not wait for a full bundle (I12).
             && !self.head.has_failed()
             && self.next_in_order().is_none()
-            // A parked message may wait for an answer to the bundle.
+            // A parked message may be waiting for the answer to a message in the current bundle, so
+            // the bundle should be sent now.
             && !self.entries.has(EntryGroup::Parked)
             && self.scheduler.oldest_stored().is_none()
     }
@@ -229,12 +233,15 @@ impl Lane {
         (may_go && is_next && (self.can_park() || !would_park())).then_some(handle)
     }
 
-    /// A stop still sends new messages, which were written only so that the source could go on.
+    /// Whether a stopping lane still sends this stored message. During the grace period it sends
+    /// recent messages, which were stored only so that their source could be acknowledged early. A
+    /// backlog stays in the queue.
     fn sends_at_stop(&self, message: &StoredMessage) -> bool {
         self.is_in_grace() && !self.is_late(message)
     }
 
-    /// Whether a stop has to read more of the queue, because it may have new messages.
+    /// Whether a stopping lane has to read more of the queue, because the unread part may contain
+    /// recent messages that it still sends.
     pub(super) fn reads_at_stop(&self) -> bool {
         let next = self.entries.first(EntryGroup::Prefetched);
         self.is_in_grace()
@@ -253,8 +260,9 @@ impl Lane {
                 || self.recalls_at_stop())
     }
 
-    /// Whether the oldest message in flight is one that a stop leaves in the queue. The lane offers
-    /// nothing meanwhile, because each new offer would be recalled too.
+    /// Whether the lane is stopping, and its oldest message in flight should stay in the queue. The
+    /// sink then gives back its unsent messages. A lane that orders by key offers nothing
+    /// meanwhile, because each new offer would be recalled too.
     fn recalls_at_stop(&self) -> bool {
         self.lifecycle.is_stopping()
             && (self.entries.first(EntryGroup::InFlight))
@@ -274,13 +282,14 @@ impl Lane {
         }
         let is_due = |next: &Scheduled| next.at <= self.now();
         let safe = self.scheduler.first(KeyClass::Safe).filter(is_due);
-        // A probe that waits for its turn stays chosen, also if the turn makes another one due that has to be
-        // read first. Otherwise the lane would ask for the turn and give it up without a pause.
+        // Prefer a probe whose payload is in memory. When the lane requests its turn to send alone,
+        // another probe can become due whose payload has to be read first. If the lane switched to
+        // that probe, it would request and release the turn in a busy loop.
         let needs_read =
             |next: &Scheduled| next.kind.is_probe() && self.parked_message(next.position).is_none();
         let due = self.diagnostic_offers().into_iter().filter(is_due);
         match due.min_by_key(needs_read) {
-            // A bypass has a deadline.
+            // A bypass goes first, because it is allowed only for a short time after the failure.
             Some(offer) if offer.kind == OfferKind::Bypass => Some(offer),
             offer => safe.or(offer),
         }
@@ -324,8 +333,8 @@ impl Lane {
         self.time.age(message.arrived()) > BACKLOG_AGE
     }
 
-    /// Whether a message that arrives is sent before the queue. A retained one is not, because the
-    /// newest value of a topic has to arrive last.
+    /// Whether a message that arrives is sent before the queue. A retained message is not, because
+    /// the newest retained message of a topic has to reach the broker last.
     pub(super) fn passes_the_queue(&self, stored: &StoredMessage) -> bool {
         let spec = &self.config.spec;
         spec.catch_up.order == CatchUpOrder::LiveFirst
@@ -341,7 +350,8 @@ impl Lane {
 
     // === offering ===
 
-    /// Converts a message for the destination. If that is impossible, the message ends.
+    /// Converts a message for the destination. If that is impossible, the message is dropped or
+    /// becomes a dead letter, and the result is `None`.
     fn map(&mut self, handle: EntryHandle) -> Option<Outgoing> {
         let (entry, LinkState::Up { limits, .. }) = (self.entries.get(handle)?, self.link.get())
         else {
@@ -397,8 +407,10 @@ impl Lane {
         }
     }
 
-    /// Whether a message may be kept only as a part of its key's range. The lane must have seen all
-    /// older messages. MQTT bindings never spill, because a retained value has to find the older ones.
+    /// Whether a message may be spilled: the scheduler then remembers only a range of the queue
+    /// that contains it. The lane must have seen all older messages. MQTT bindings never spill,
+    /// because an accepted retained message has to mark each older message of its topic as
+    /// overtaken.
     fn may_spill(&self, entry: &LaneEntry, seq: Seq) -> bool {
         let next = self.entries.first(EntryGroup::Prefetched);
         self.config.orders_by_key()
@@ -419,7 +431,8 @@ impl Lane {
             .map_or(DeliveryPath::Live, |_| DeliveryPath::Replay);
         let offer = Offer {
             was_parked: scheduled.is_some(),
-            // A bundle has no QoS 2 exchange that a later message could pass.
+            // Bundles are sent with QoS 1, so a later message cannot overtake them during a QoS 2
+            // exchange.
             exactly_once: message.qos == QoS::ExactlyOnce && self.config.spec.bundling().is_none(),
             ..Offer::new(now, path, OfferKind::Pipelined, self.window.round())
         };
@@ -427,7 +440,8 @@ impl Lane {
         attempt.evidence = None;
         if let Some(mut next) = scheduled {
             if next.kind == OfferKind::Retry && self.is_last_attempt(entry) {
-                // It is not offered again, so the next message need not wait for the answer.
+                // This is the last attempt with this message, so the next message of its key does
+                // not have to wait for the answer.
                 next.kind = OfferKind::Pipelined;
             }
             attempt.offer.kind = next.kind;
@@ -443,7 +457,8 @@ impl Lane {
                     .offered(&next, handle, now, self.settings.retry_interval);
             overtaken = self.scheduler.remove(&next.key, next.position)
                 || (self.deferrals.of(entry)).is_some_and(|(_, deferral)| deferral.info.overtaken)
-                // Only an oversized message does not wait for the answer to a newer value.
+                // Other messages wait while a newer retained message of their topic is in flight.
+                // An oversized message does not wait, so it loses its retain flag instead.
                 || (next.kind == OfferKind::Oversized
                     && self.entries.competing_value(entry, message).is_some());
         }
@@ -477,20 +492,23 @@ impl Lane {
         self.effects.push_back(LaneEffect::Offer(handle, outgoing));
     }
 
-    /// Whether the destination has a newer retained value than this message, which is about to be
-    /// offered: another replica has sent one, or this message was redriven. Then it has to be sent
-    /// without its retain flag. `in_store` asks the store, and `at_session` the other bindings.
+    /// Whether the destination already has a newer retained message than this one, which is about
+    /// to be offered. That can happen if another replica has sent one, or if this message was
+    /// redriven. This message then has to be sent without its retain flag. `in_store` asks the
+    /// store, and `at_session` asks the other bindings of the session.
     pub(crate) fn is_overtaken(
         &mut self,
         handle: EntryHandle,
         in_store: impl FnOnce(&Topic, &StoredMessage) -> bool,
         at_session: impl FnOnce(Timestamp) -> bool,
     ) -> bool {
-        // A message that has just come is the newest, whatever the clocks of the replicas say.
+        // Ask the store only about stored messages. A message that has just arrived is the newest
+        // of its topic, even if the clocks of the replicas differ.
         let stored = self.entries.get(handle).filter(|it| it.seq().is_some());
         let has_newer = stored.is_some_and(|entry| {
             in_store(entry.key(), &entry.message)
-                // The store learns of a retained value only when it settles.
+                // The store learns of a retained message only when that message settles, so check
+                // the entries in memory too.
                 || (entry.message.cause.is_some() && self.entries.has_newer_value(entry))
         });
         let overtaken = self.entries.update(handle, |entry| {

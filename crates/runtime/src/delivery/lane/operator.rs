@@ -127,9 +127,11 @@ impl Lane {
         }
     }
 
-    /// From now on, the lane notes which entries leave, for [`Lane::purge_waiting`].
+    /// Starts to record which entries leave the store, so that [`Lane::purge_waiting`] can skip
+    /// them.
     pub(crate) fn begin_purge(&mut self) {
-        // The store does not know of these yet.
+        // These entries have settled, but the store has not removed them yet, so a read may still
+        // return them.
         let settled = self.effects.iter().flat_map(|effect| match effect {
             LaneEffect::Settle { done, .. } => done.as_slice(),
             _ => &[],
@@ -166,8 +168,9 @@ impl Lane {
         waiting.is_some()
     }
 
-    /// The entry of a stored message, unless the store is writing or deferring it. If it is new, the
-    /// caller has to end it.
+    /// Finds or creates the entry of a stored message; `None` while the store is writing or
+    /// deferring the message. A created entry is not scheduled, so the caller has to drop it or
+    /// give it up.
     fn load_waiting(
         &mut self,
         seq: Seq,

@@ -22,7 +22,8 @@ pub(super) const PARKED_PAGE: usize = 256;
 /// An entry counts as damaged if the disk fails on it for this long. So a bad block does not stop the
 /// binding for ever (I11).
 const UNREADABLE_AFTER: Duration = Duration::from_secs(60);
-/// A longer time between two failed reads means that the lane did not read, for example in an outage.
+/// At most this much of the time between two failed reads counts as failure. In a longer gap the
+/// lane was not reading, for example during an outage.
 const MAX_READ_PAUSE: Duration = Duration::from_secs(1);
 
 /// The purpose of a read.
@@ -43,14 +44,16 @@ pub(super) enum ReadPurpose {
 pub(super) struct Prefetcher {
     queue: ReadCursor,
     deferred: ReadCursor,
-    /// Set while the other deferred messages of an earlier run have no room in memory.
+    /// Set while some deferred messages of an earlier run are unread because they do not fit into
+    /// memory.
     excess: Option<DeferredExcess>,
     running: Option<RunningRead>,
-    /// The entries that have left since a read of an operator began, while it runs.
+    /// Set while an operator reads the store: the entries that have been removed since that read
+    /// began.
     operator_read: Option<BTreeSet<Seq>>,
     /// After a failure, no read begins before this monotonic time.
     retry_at: Duration,
-    /// Whether the answer to a write ends that pause.
+    /// Whether the next completed write ends the wait for `retry_at` early.
     awaits_write: bool,
     failing: Option<FailingEntry>,
     /// The latest page that was read for a parked message.
@@ -58,8 +61,8 @@ pub(super) struct Prefetcher {
     cache_bytes: u64,
 }
 
-/// The lane offers the deferred messages in memory to make room for the unread ones. This says what
-/// happens to a message that is refused again.
+/// What happens to a deferred message that is refused again, while further deferred messages do not
+/// fit into memory. The lane can read those only after the ones in memory have left.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum DeferredExcess {
     /// The message stays deferred until its window is over.
@@ -97,11 +100,12 @@ enum Unread {
 #[derive(Debug)]
 struct RunningRead {
     purpose: ReadPurpose,
-    /// The result may lack entries that were stored meanwhile.
+    /// Whether entries were stored or evicted during the read. The result may lack them.
     grown: bool,
-    /// The cursor of the queue has moved back, so the result does not follow it any more.
+    /// Whether an eviction moved the queue's cursor back during the read. The result is then
+    /// discarded, because it would skip the evicted entry.
     rewound: bool,
-    /// The result may still contain these entries.
+    /// The entries that were removed during the read. The result may still contain them.
     removed: BTreeSet<Seq>,
 }
 
@@ -110,7 +114,7 @@ pub(super) const fn is_below(quantity: Quantity, limit: ReadLimit) -> bool {
     quantity.entries < limit.entries as u64 && quantity.bytes < limit.bytes
 }
 
-/// Half of a page. The next read begins below this.
+/// Half of a page. The next read begins when less than this is prefetched.
 pub(super) const fn low_water(page: ReadLimit) -> ReadLimit {
     ReadLimit {
         entries: page.entries / 2,
@@ -179,7 +183,8 @@ impl Prefetcher {
         Some(seq) <= self.queue.read_to
     }
 
-    /// Whether the lane knows all older entries of the queue. `None` is a message that is not stored.
+    /// Whether the lane has read all entries of the queue that are older than `seq`. Pass `None`
+    /// for a message that is not stored: it comes after the whole queue.
     pub(super) fn reaches(&self, seq: Option<Seq>) -> bool {
         !self.is_behind() || seq.is_some_and(|seq| self.has_read(seq))
     }
@@ -241,7 +246,8 @@ impl Prefetcher {
         }
     }
 
-    /// Begins a read of an operator, which may still return the entries `removed`. `None` ends it.
+    /// With `Some`, starts to record removed entries for an operator's read, beginning with
+    /// `removed`. With `None`, stops.
     pub(super) fn set_operator_read(&mut self, removed: Option<BTreeSet<Seq>>) {
         self.operator_read = removed;
     }
@@ -251,7 +257,8 @@ impl Prefetcher {
         (self.operator_read.as_ref()).is_some_and(|removed| !removed.contains(&seq))
     }
 
-    /// Begins a read. Returns the view, the entry after which it begins, and the most entries.
+    /// Begins a read. Returns the view, the entry after which it begins, and the maximum number of
+    /// entries.
     pub(super) fn begin(&mut self, purpose: ReadPurpose) -> (View, Option<Seq>, usize) {
         let request = match &purpose {
             ReadPurpose::Deferrals => (View::Deferred, self.deferred.read_to, PARKED_PAGE),
@@ -394,7 +401,7 @@ mod tests {
         assert!((0..59).all(|second| !goes_on(Err(failure.clone()), second)));
         assert!(goes_on(Ok(stored), 59));
         assert!(!goes_on(Err(failure.clone()), 60));
-        // Nothing was read meanwhile.
+        // The lane did not read during the gap, so the gap does not count as time of failure.
         assert!((600..659).all(|second| !goes_on(Err(failure.clone()), second)));
         assert!(goes_on(Err(failure), 659));
     }

@@ -13,7 +13,8 @@ use crate::delivery::order::{
     StorageState,
 };
 
-/// The longest pause before an entry is read again, if the write of a message with its id had no answer yet.
+/// If a read returns a message whose id is still being written, the lane waits at most this long
+/// for that write before it reads again.
 const WRITE_WAIT: Duration = Duration::from_millis(20);
 
 impl Lane {
@@ -27,7 +28,8 @@ impl Lane {
             return None;
         }
         if self.is_restoring() {
-            // With an excess, the answers to the messages in flight come first.
+            // If the deferred messages did not fit into memory, wait for the answers to the
+            // messages in flight before reading more.
             let may_read = self.prefetcher.excess().is_none();
             return may_read.then(|| self.reserve_and_read(ReadPurpose::Deferrals, true))?;
         }
@@ -59,7 +61,8 @@ impl Lane {
                 self.entries.quantity(EntryGroup::Prefetched),
                 low_water(self.page(READ_AHEAD)),
             );
-        // An urgent read would take the memory of the parked message, which is then read again.
+        // The read is not urgent while a parked message is due. An urgent read could evict that
+        // message, which would then have to be read again.
         let is_urgent = !is_parked_due && !self.prefetcher.reaches(next);
         (is_low || is_urgent).then(|| self.reserve_and_read(ReadPurpose::Queue, is_urgent))?
     }
@@ -73,8 +76,10 @@ impl Lane {
                     .can_restore(None, &self.scheduler, &self.deferrals))
     }
 
-    /// Decides how to go on while an earlier run has deferred more messages than fit into memory. The
-    /// queue waits for all of them (I08), so they overflow, unless dead letters could be discarded.
+    /// Decides how to go on while an earlier run has deferred more messages than fit into memory.
+    /// The queue has to wait for all of them (I08). To make progress, a message that is refused
+    /// again becomes a dead letter at once, but only if the dead letters have room for all deferred
+    /// messages in memory.
     pub(super) fn review_excess(&mut self, usage: UsageFn<'_>) {
         if self.prefetcher.excess().is_none() {
             return;
@@ -169,8 +174,9 @@ impl Lane {
         }
     }
 
-    /// The read that a spilled key needs. There is none while the queue waits for deferred messages:
-    /// the messages of a refused key would be deferred too, and overflow.
+    /// The next read for a spilled key. Returns `None` while the queue waits for deferred messages.
+    /// Otherwise the messages of a refused key would be deferred too, and would become dead letters
+    /// when the memory runs out.
     pub(super) fn next_refill(&self) -> Option<ReadPurpose> {
         let (key, range) = self.scheduler.next_refill()?;
         (!self.awaits_deferred()).then_some(ReadPurpose::Spilled(key, range))
@@ -231,12 +237,13 @@ impl Lane {
         }
     }
 
-    /// Adds a deferred message of an earlier run. It is retried at once, unless that would cost the
-    /// connection.
+    /// Adds a deferred message of an earlier run. It is retried at once, unless the broker is
+    /// suspected of closing the connection on it.
     fn restore_deferral(&mut self, key: &Topic, seq: Seq, size: u64, info: DeferInfo) {
         let is_new = self.scheduler.gate(key).is_none();
         self.scheduler.park_deferred(key, seq, info.reason, true);
-        // A key of an earlier part keeps its gate, or each part would wait for a retry again.
+        // Deferred messages are restored page by page. A key that is known from an earlier page
+        // keeps its gate. Otherwise each page would restart the key's wait for its retry.
         if info.reason == Reason::SuspectedRefusal && !self.scheduler.closes(key) {
             self.refuse_key(key, info.reason, true);
         } else if is_new {

@@ -26,7 +26,7 @@ type TopicRefusals = Vec<(Reason, Duration)>;
 /// The refusals that the log has named for a binding. All times are monotonic.
 #[derive(Debug, Default)]
 pub(crate) struct RefusalLog {
-    /// By the hashes of the topics, which may be long.
+    /// Indexed by the hash of the topic, because topics may be long.
     recent: HashMap<u64, TopicRefusals>,
     /// The previous `recent`. It is replaced when `recent` is full.
     older: HashMap<u64, TopicRefusals>,
@@ -47,8 +47,8 @@ impl RefusalLog {
         }
     }
 
-    /// Stores a refusal. Returns `Some` if the log should name it, with the number of refusals that
-    /// the log has not named since the last one that it named.
+    /// Records a refusal. Returns `Some` if it should be logged, with the number of refusals that
+    /// the rate limit has suppressed since the last logged one.
     pub(crate) fn refused(&mut self, topic: &Topic, reason: Reason, now: Duration) -> Option<u64> {
         let topic = self.hasher.hash_one(topic);
         let is_known = self.recent.contains_key(&topic) || self.older.contains_key(&topic);

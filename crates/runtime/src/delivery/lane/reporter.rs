@@ -72,7 +72,7 @@ pub(crate) struct LaneActivity {
     pub(crate) arrivals: u64,
     pub(crate) arrived_bytes: u64,
     pub(crate) last_arrival: Option<Timestamp>,
-    /// How many messages the steps have dropped before their arrival.
+    /// How many messages the steps have dropped before they reached the lane.
     pub(crate) filtered: u64,
     /// How many messages were delivered, deferred or given up.
     pub(crate) verdicts: u64,
@@ -107,7 +107,8 @@ pub(super) struct Reporter {
     /// The end of [`LIVE_LOG_INTERVAL`], on the monotonic clock.
     quiet_until: Duration,
     activity: LaneActivity,
-    /// Set while the dead letters are full: how many of the waiting ones were counted.
+    /// Set while the dead letters are full: how many of the messages that wait for room are already
+    /// counted in the overflow metric.
     overflow: Option<u64>,
     /// The latest fault of an address, with the monotonic time.
     unavailable: Option<(Reason, Duration)>,
@@ -149,7 +150,8 @@ impl Reporter {
     }
 
     pub(super) fn reconfigure(&mut self, config: Arc<LaneConfig>) {
-        // The new settings may have removed the cause.
+        // Forget the refusals and step failures if their settings have changed, because the change
+        // may have removed the cause.
         self.activity
             .refusals
             .take_if(|_| self.config.spec != config.spec);
@@ -270,7 +272,8 @@ impl Reporter {
         self.step_drops(original, run, run.payloads.is_empty(), new_id, time);
     }
 
-    /// The first record has the id of the original if `keeps_id`.
+    /// Counts the results of the steps, and records each message that a step has dropped or merged.
+    /// If `keeps_id`, the first record has the id of the original; all others get new ids.
     pub(super) fn step_drops(
         &self,
         original: &Arc<StoredMessage>,
@@ -294,7 +297,8 @@ impl Reporter {
     /// A message from the source has been through the steps.
     fn passed_steps(&mut self, run: &StepRun, time: &AgeTracker) {
         if run.payloads.is_empty() && run.failure.is_none() {
-            // The route is not silent, and its steps do not fail on all messages.
+            // The steps have filtered the message out. It still shows that the route receives
+            // messages and that its steps work.
             self.activity.filtered += 1;
             self.activity.last_arrival = Some(time.now().wall);
             self.steps_succeeded();
@@ -311,7 +315,8 @@ impl Reporter {
             };
             match self.steps.iter().find(|(step, _)| *step == counts.step) {
                 Some((_, counters)) => add(counters),
-                // The lane still waits for the settings that have this step.
+                // This step is new, and the lane still has its old settings, so it has no cached
+                // counters for the step.
                 None => add(&self.config.metrics.step(counts.step)),
             }
         }
@@ -560,7 +565,8 @@ impl Reporter {
         self.overflow.is_some()
     }
 
-    /// There is no room for these dead letters. Each is counted once.
+    /// Reports that `waiting` messages find no room in the dead letters. Each message is counted
+    /// only once.
     pub(super) fn dead_letters_full(&mut self, waiting: u64) {
         let policy = self.config.spec.dead_letters.on_full;
         let counted = self.overflow.replace(waiting);
@@ -576,7 +582,8 @@ impl Reporter {
             .map(|counted| counted - 1);
     }
 
-    /// The store has answered a write. `has_failed` says whether other writes have still to succeed.
+    /// The store has answered a write. `has_failed` says whether an earlier failure has not been
+    /// resolved yet.
     pub(super) fn write_answered(
         &mut self,
         failure: Option<&StoreError>,
@@ -656,7 +663,8 @@ impl Reporter {
     }
 }
 
-/// Creates the counters of all steps, so that a rate has a first value.
+/// Creates the counters of all steps at zero, so that a rate computed from them includes the first
+/// increment.
 fn step_counters(config: &LaneConfig) -> Vec<(StepId, [IntCounter; 4])> {
     let routes = config.steps.iter().map(|steps| &steps.route.spec);
     let steps = routes.flat_map(|route| route.steps_of(&config.spec));

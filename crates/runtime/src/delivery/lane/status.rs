@@ -118,7 +118,8 @@ impl Lane {
             _ => None,
         };
         let cannot_write = self.writer.has_failed() || self.reporter.are_dead_letters_full();
-        // A disk that hangs reports no failure.
+        // A disk that hangs returns no error, so a dead letter that has waited long for its write
+        // counts too.
         let is_held = |since: &Timestamp| {
             cannot_write || self.time.now().wall.since(*since) > STORE_HANG_TIMEOUT
         };
@@ -181,8 +182,8 @@ impl Lane {
         self.blame.hold(&self.time).filter(|_| waits)
     }
 
-    /// A failure does not matter any more if no request has followed it, for example because the
-    /// destination has accepted the message meanwhile.
+    /// The latest failure of the store, as long as the lane retries the request. The lane may have
+    /// stopped retrying, for example because the destination has accepted the message meanwhile.
     fn store_failure(&self) -> Option<&StoreError> {
         let activity = self.reporter.activity();
         let retries = |is_open: bool, at: Duration| is_open || self.now() < at + RETRY_SLACK;

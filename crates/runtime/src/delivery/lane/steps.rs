@@ -30,7 +30,8 @@ impl Lane {
     /// Replaces a message by the results of the steps, unless too many results wait for the store.
     pub(super) fn run_steps(&mut self, handle: EntryHandle, usage: UsageFn<'_>) {
         let writing = memory_of(self.entries.quantity(EntryGroup::Writing));
-        // An earlier original keeps its place in the queue until its results are stored.
+        // An earlier message still takes room in the queue until its step results are stored. If
+        // room or memory is short, wait for those writes.
         let size = self.entries.get(handle).map_or(0, LaneEntry::size);
         let is_busy = self.entries.has(EntryGroup::Done)
             && writing > 0
@@ -58,7 +59,8 @@ impl Lane {
         }
         let first_drop = run.counts.iter_mut().find(|counts| counts.dropped > 0);
         if let Some(counts) = first_drop.filter(|_| messages.is_empty()) {
-            // The ledger has the original already, so it counts this drop (I24).
+            // The ledger has already counted the original as received. So count this drop in the
+            // ledger, and not in the counter of the step (I24).
             counts.dropped -= 1;
             self.drop_message(handle, DropPolicy::Step(counts.step));
         }
@@ -76,7 +78,8 @@ impl Lane {
             let number = self.entries.next_number();
             let entry = LaneEntry {
                 origin: EntryOrigin::Operator,
-                // The store writes in order, so the last result stands for all.
+                // The store writes in order, so all results are stored when the last one is. Only
+                // then is the original removed.
                 replaces: seq.filter(|_| index == last),
                 ..self.new_entry(message.clone(), StorageState::Writing(number))
             };
@@ -110,7 +113,8 @@ impl Lane {
         })
     }
 
-    /// A message is stored or dropped. If it is the last result of the steps, their original ends.
+    /// Called when a message has been stored or dropped. If it is the last result of the steps, the
+    /// original message is removed from the queue.
     pub(super) fn end_original(&mut self, handle: EntryHandle) {
         let seq = self.entries.get(handle).and_then(|entry| entry.replaces);
         let original = seq.and_then(|seq| self.entries.find_stored(seq));

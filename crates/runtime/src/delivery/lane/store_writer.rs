@@ -21,14 +21,16 @@ pub(super) struct StoreWriter {
     /// The number of failures in a row.
     failures: u32,
     retry_at: Duration,
-    /// The messages up to this arrival are left with the source instead of being written.
+    /// Messages with an arrival number up to this one are left with the source instead of being
+    /// written.
     superseded: Option<u64>,
     /// Room in the queue that is reserved for running redrives.
     reserved: Quantity,
     /// The number of dead letters that the binding may reach while the disk budget has no room for
     /// them. It counts all messages that were stored when the room ran out.
     promised_dead_letters: Option<u64>,
-    /// How many acknowledgements wait for a flush, and since when none of them has been given.
+    /// How many acknowledgements wait for a flush, and when that wait began or a flush last
+    /// completed.
     flushes: (u64, Duration),
     /// Before this time, the oldest message is not read only to see whether it has expired.
     next_expiry_check: Duration,
@@ -70,10 +72,11 @@ impl StoreWriter {
         self.next_expiry_check = at;
     }
 
-    /// Whether a stored message may become a dead letter, behind `moving` others, whatever the disk
-    /// budget says. It has its space already, so this holds for all messages that were stored when the
-    /// dead letters ran out of room. It cannot hold for later ones, or a destination that refuses all
-    /// messages would fill the disk. `size` is that of the next dead letter.
+    /// Whether a stored message may become a dead letter even if the disk budget has no room for
+    /// dead letters. A stored message already has its disk space, so this is allowed for as many
+    /// messages as were stored when the room ran out. It is not allowed for more, because a
+    /// destination that refuses all messages would then fill the disk. `moving` are the dead
+    /// letters that are being written, and `size` is the size of the next one.
     pub(super) fn keeps_its_space(
         &mut self,
         mut moving: Quantity,
@@ -106,7 +109,8 @@ impl StoreWriter {
     }
 
     /// The store has answered a request. `delay` gives the back-off for a number of failures in a
-    /// row. Returns whether the store has to be resumed: all requests of a failure are answered.
+    /// row. Returns whether the store has to be resumed. That is the case when a request has failed
+    /// and no other request is pending.
     pub(super) fn answered(
         &mut self,
         failed: bool,

@@ -61,15 +61,17 @@ impl Lane {
     pub(super) fn write_at(&self, entry: &LaneEntry) -> Option<Duration> {
         let (lifecycle, can_send) = (&self.lifecycle, self.can_send());
         if lifecycle.is_restarting() && !self.entries.has(EntryGroup::InFlight) {
-            // New settings take effect as soon as the store has answered.
+            // The restart waits only for the pending requests to the store. Another write would
+            // delay it.
             return None;
         }
         if lifecycle.is_removed() || entry.origin == EntryOrigin::Operator {
             return Some(Duration::ZERO);
         }
         if memory_of(self.entries.quantity(EntryGroup::Done)) > self.memory.limit(can_send) / 2 {
-            // The store is slower than the destination, and the source does not limit the delivered
-            // messages any more.
+            // The store is slower than the destination. Delivered messages stay in memory until
+            // their write ends, and the source's window does not limit them, because they are
+            // acknowledged. So begin no further write.
             return None;
         }
         let cx = WriteContext {
@@ -91,8 +93,9 @@ impl Lane {
         self.write_at(entry).is_some_and(|at| at <= self.now())
     }
 
-    /// Whether a late sync would delay more than acknowledgements: a message that has to be stored
-    /// before it is sent, or one that waits until a stored message can make room for it.
+    /// Whether a delayed disk sync would delay messages, and not only acknowledgements. This is the
+    /// case if messages have to be stored before they are sent. It is also the case if a message
+    /// waits for room that can be made only after the pending writes have ended.
     pub(crate) fn waits_for_sync(&self) -> bool {
         let unwritten = self.entries.first(EntryGroup::Unwritten);
         (!self.config.sends_unstored() && self.can_send())
@@ -116,7 +119,8 @@ impl Lane {
 
     // === the bounds of the queue ===
 
-    /// The room behind the running redrives, and behind the dead letters that are not stored yet.
+    /// The room that is left in the store, counting the running redrives and the dead letters that
+    /// are not stored yet.
     pub(crate) fn bounds(&self, usage: StoreUsage) -> StoreBounds<'_> {
         let mut given_up_first = self.entries.quantity(EntryGroup::GivenUp);
         given_up_first += self.entries.quantity(EntryGroup::DeadLetterMove);
@@ -133,8 +137,9 @@ impl Lane {
         self.lifecycle.is_removed() || self.bounds(usage()).fit_queue(Quantity::default(), size)
     }
 
-    /// Takes one step to remove the oldest message of the queue: if it has expired, or else if `drops`.
-    /// Returns whether there is such a step.
+    /// Removes the oldest message of the queue if it has expired or if `drops` is set. If the
+    /// message is not in memory, begins to read it instead. Returns `false` if there is nothing to
+    /// do.
     fn remove_oldest(&mut self, drops: bool, usage: UsageFn<'_>) -> bool {
         let oldest = self.load_oldest_waiting();
         let is_expired = |handle| {
@@ -145,7 +150,8 @@ impl Lane {
             })
         };
         match oldest {
-            // The message has not expired, and was evicted since. Each call would read it again.
+            // At the last check the oldest message had not expired, and it has been evicted since.
+            // Wait for the next check, or each call would read it again.
             Err(_) if !drops && self.now() < self.writer.next_expiry_check() => return false,
             Err(purpose) => {
                 let read = self.begin_read(purpose);
@@ -168,8 +174,8 @@ impl Lane {
         true
     }
 
-    /// Expired messages leave a store with a budget without waiting for their destination, because
-    /// other bindings may need the space.
+    /// Removes expired messages during an outage, if the store has a disk budget. Other bindings
+    /// may need the space before the destination is back.
     fn expire_in_outage(&mut self, usage: UsageFn<'_>) {
         if !self.expires_in_outage() {
             return;
@@ -196,7 +202,8 @@ impl Lane {
         let (on_full, stored) = (self.config.spec.queue.on_full, usage());
         let drops = on_full == OnFull::DropOldest;
         let may_have_expired = stored.oldest.is_some_and(|at| self.config.exceeds_max_age(at, &self.time))
-            // Only the message itself knows its expiry interval.
+            // The store's usage does not show the Message Expiry Interval, so the oldest message
+            // has to be loaded to check it.
             || (stored.room.is_some() && !self.entries.has(EntryGroup::GivenUp));
         if (drops || may_have_expired) && self.remove_oldest(drops, usage) {
             return;
@@ -206,7 +213,8 @@ impl Lane {
         {
             self.drop_message(new, DropPolicy::Newest);
         } else if self.lifecycle.is_stopping() && is_idle {
-            // Nothing makes room any more. Later messages are left too, or they would overtake.
+            // The lane is stopping and idle, so the queue stays full. Leave this message with its
+            // source. Leave the later ones too, because they would otherwise overtake it.
             self.leave_unsent(|_| true);
         }
     }
@@ -268,7 +276,8 @@ impl Lane {
                 })
             })?;
         }
-        // The store may already have counted the dead letters that it is moving.
+        // The dead letters that are being moved may be counted twice: here and in the store's
+        // usage. Wait for the moves before deciding that there is no room.
         if self.entries.has(EntryGroup::DeadLetterMove) {
             return None;
         }
@@ -276,7 +285,8 @@ impl Lane {
         if bounds.on_full == OnDeadLettersFull::DiscardNewest {
             self.drop_message(handle, DropPolicy::DeadLettersFull);
         } else if self.lifecycle.is_stopping() {
-            // Nobody makes room during a stop.
+            // No operator makes room during a stop, so leave the messages that are not stored with
+            // their source.
             let in_memory = self
                 .entries
                 .of(EntryGroup::GivenUp)
@@ -379,7 +389,8 @@ impl Lane {
         self.end_original(handle);
         let page = self.page(READ_AHEAD);
         let has_room = if self.prefetcher.is_behind() {
-            // The end of a short queue stays in memory. Otherwise the reads would never reach it.
+            // Keep the new message in memory if the queue is short. Otherwise, under steady
+            // traffic, the reads would never catch up with the end of the queue.
             self.prefetcher.has_read(seq) || is_below(usage().queue, low_water(page))
         } else {
             self.prefetcher.has_read(seq)
@@ -398,7 +409,8 @@ impl Lane {
         let Some((before, entry)) = before.zip(self.entries.get(handle)) else {
             return;
         };
-        // A running redrive may have a lower number, so the queue has to be read.
+        // A running redrive may get a lower sequence number than this message. The prefetcher then
+        // has to read the queue, or it would skip the redriven message.
         let mut in_memory = self.writer.reserved().entries == 0;
         match entry.delivery {
             DeliveryState::Waiting if !has_room && entry.is_evictable() && !entry.live_first => {
@@ -491,7 +503,8 @@ impl Lane {
         }
     }
 
-    /// Leaves the messages that are only in memory and wait for an offer, up to the first that stays.
+    /// Leaves messages with their source that are neither stored nor sent, the oldest first. Stops
+    /// at the first message for which `is_left` is false.
     fn leave_unsent(&mut self, is_left: impl Fn(&LaneEntry) -> bool) {
         while let Some((handle, _)) = self.entries.first_unsent().filter(|(_, it)| is_left(it)) {
             self.leave(handle);

@@ -26,7 +26,8 @@ enum LaneTimer {
     ExpiryInOutage,
     /// A key is retried.
     KeyRetry,
-    /// A message is offered to find out who is at fault.
+    /// A probe or a bypass is offered, to find out whether a message or the destination is at
+    /// fault.
     Diagnostic,
     /// A probe stops waiting for an answer.
     ProbeTimeout,

@@ -29,11 +29,11 @@ pub(super) const TOO_LARGE: &str = "a guess: the connection ends whenever a mess
 /// What happens to the key of a message that is requeued.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum KeyWait {
-    /// It waits only if it does so already.
+    /// The key waits only if it was already waiting.
     Unchanged,
-    /// The same, but the key of a deferred message waits until its next retry.
+    /// Like `Unchanged`, but the key of a deferred message waits until its next retry.
     UntilRetry,
-    /// It waits from now on. The caller sets its gate.
+    /// The key waits from now on. The caller sets its gate.
     Begins,
 }
 
@@ -158,7 +158,8 @@ impl Lane {
             self.unschedule(handle).map(|deferral| deferral.info.reason),
             Some(Reason::SuspectedRefusal | Reason::SuspectedTooLarge)
         );
-        // This comes first, because it ends the pause of the window that the policy may want to keep.
+        // Give up the bypassed messages before the policy learns of the acceptance. Giving up can
+        // end the pause of the send window, and the policy may have to set that pause again.
         for blamed in self.blame.take_bypassed(&attempt.offer) {
             if blamed.entry(&self.entries).is_some() {
                 self.give_up(blamed.handle, Reason::RetriesExhausted, Some(blamed.detail));
@@ -187,8 +188,8 @@ impl Lane {
         }
     }
 
-    /// The destination has a new retained value. Older messages of its key are sent without their
-    /// retain flag from now on (I08).
+    /// The destination has accepted a retained message. Older messages of its key are sent without
+    /// their retain flag from now on (I08).
     fn retained(&mut self, handle: EntryHandle) {
         self.entries.set_delivery(handle, DeliveryState::Retained);
         let Some(entry) = self.entries.get(handle) else {
@@ -204,13 +205,15 @@ impl Lane {
                 matches!(older.delivery, DeliveryState::Retained)
             });
             if was_retained == Some(true) {
-                // After a crash, only the newest value has to be sent again.
+                // The older message was delivered too, and can settle now. After a crash, only the
+                // newest retained message has to be sent again.
                 self.settle(older);
             }
         }
     }
 
-    /// Settles the retained messages that no older value could replace after a crash.
+    /// Settles the delivered retained messages. A message has to wait as long as an older message
+    /// of its topic could be sent again after a crash and replace it at the broker.
     pub(super) fn settle_retained(&mut self) {
         let ends = self.lifecycle.is_stopping() && !self.lifecycle.is_removed();
         let ends = ends && !self.entries.has(EntryGroup::InFlight) && self.writer.is_idle();
@@ -226,7 +229,8 @@ impl Lane {
             if !waits {
                 self.settle(handle);
             } else if ends {
-                // It stays with its source or in the queue, and is sent again after the older one.
+                // The lane stops. The message stays with its source or in the queue, so the next
+                // start sends it again after the older message.
                 self.entries.remove(handle);
             }
         }
@@ -248,7 +252,9 @@ impl Lane {
             self.reporter.retrying(entry, &fault, &self.time);
         }
         self.carry_out(attempt, decision);
-        // Where keys pass each other, a passing fault does not hide the message that waits for long.
+        // The status shows one refused message. With `order_by`, several keys can fail at the same
+        // time. A message that fails for the first time must not replace the one in the status,
+        // which may have been failing for a long time.
         let is_head = !self.config.orders_by_key()
             || attempt.offer.kind == OfferKind::Retry
             || self.head.held().is_none();
@@ -291,7 +297,8 @@ impl Lane {
         }
     }
 
-    /// The sink has enough messages of the key. Further ones wait for the answer to the newest.
+    /// The sink takes no more messages of this key for now. The key waits for the answer to its
+    /// newest message in flight.
     fn key_busy(&mut self, attempt: &OfferAttempt) {
         let (handle, key) = (attempt.handle, &attempt.key);
         self.requeue(handle, KeyWait::Begins);
@@ -310,7 +317,8 @@ impl Lane {
         self.scheduler.set_gate(key, gate);
     }
 
-    /// Defers a message apart from its key, until its window is over (I36).
+    /// Defers a message that seems too large for the broker, or gives it up if its retry window is
+    /// over. Other messages of its key do not wait for it (I36).
     fn seems_too_large(&mut self, handle: EntryHandle) {
         let (Some(entry), now) = (self.entries.get(handle), self.now()) else {
             return;
@@ -336,7 +344,7 @@ impl Lane {
             return;
         };
         if (entry.offer()).is_some_and(|offer| offer.kind == OfferKind::Oversized) {
-            // It waits apart from its key.
+            // Only the oversized message waits; the other messages of its key go on.
             return self.park(handle);
         }
         let (key, is_deferred) = (entry.key().clone(), entry.deferred_seq().is_some());
@@ -356,7 +364,7 @@ impl Lane {
             });
         }
         if is_deferred && wait == KeyWait::UntilRetry {
-            // A new connection makes it due earlier.
+            // A reconnect can start the retry before this time.
             let gate = KeyGate::Until(self.next_retry());
             self.scheduler.set_gate(&key, gate);
         }
@@ -394,7 +402,9 @@ impl Lane {
                 self.config.metrics.deferred_overflow.inc();
             }
             self.give_up(handle, reason, reason_string);
-            // If the broker has accepted the topic before, only this message may be at fault.
+            // Give up the other overdue messages of the key without an offer. The exception is a
+            // suspected refusal of a topic that the broker has accepted before: then only this
+            // message may be at fault.
             if self.scheduler.closes(key) && !(suspected && self.blame.forget(key)) {
                 self.scheduler.set_gate(key, KeyGate::GiveUp(now));
             }
@@ -412,8 +422,8 @@ impl Lane {
         }
     }
 
-    /// A live message has passed deferred ones and was refused. If its key has waited for that answer,
-    /// the deferred ones are still retried at their old time (I10).
+    /// Called when a live message has passed the deferred messages of its key and was refused. If
+    /// the key was waiting for this answer, restores the retry time of the deferred messages (I10).
     fn keep_deferring(
         &mut self,
         OfferAttempt {
@@ -436,7 +446,8 @@ impl Lane {
         if self.config.orders_by_key()
             && let Some(first) = self.deferrals.first(key)
         {
-            // An address is often missing only during a deployment, and no reconnect tells its end.
+            // An address is often missing only during a deployment, and there is no reconnect that
+            // shows when it is back. So retry soon at first, and then less often.
             let age = self.time.age_of_refusal(first.info.first_refusal);
             retry_at = retry_at.min(self.now() + MIN_ADDRESS_RETRY.max(age / 2));
         }
@@ -482,7 +493,8 @@ impl Lane {
         let why = "older messages of its topic are deferred, and there is no room for more";
         self.defer(handle, reason, Some(why.to_owned()));
         if redriven {
-            // The operator expects the key to work now.
+            // An operator who redrives a message expects that the cause is fixed, so retry the key
+            // at once.
             self.scheduler.retry_by(&key, Duration::ZERO);
         }
     }
@@ -576,7 +588,8 @@ impl Lane {
         let now = self.time.now().wall;
         self.entries.update(handle, |entry| {
             let failures = entry.failures.take();
-            // The last failure is already counted, but a refusal is not.
+            // Count the current offer as an attempt. With `RetriesExhausted`, `failures` already
+            // includes it.
             let this = u32::from(entry.offer().is_some() && reason != Reason::RetriesExhausted);
             let earlier = deferred.as_ref().map_or(0, |info| info.attempts);
             let first = deferred
@@ -661,7 +674,8 @@ impl Lane {
         };
         let seq = entry.seq();
         if let DeliveryState::Retained = entry.delivery {
-            // This comes before the settle, so that the store learns both together.
+            // This effect comes before `Settle`, so that the store can save the time of the
+            // retained message together with its removal.
             let value = (entry.key().clone(), entry.message.received);
             self.effects
                 .push_back(LaneEffect::Retained(value, entry.token));

@@ -79,7 +79,8 @@ impl Watchers {
         self.by_id.remove(&id);
     }
 
-    /// The message waits behind the deferred messages of `topic`, so their result decides.
+    /// The message waits behind the deferred messages of `topic`. Its callers get a result only
+    /// after those messages have been retried.
     pub(super) fn defer_behind(&mut self, id: MessageId, topic: &Topic) {
         if let Some(watcher) = self.by_id.get_mut(&id) {
             watcher.behind = Some(topic.clone());

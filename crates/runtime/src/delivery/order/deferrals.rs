@@ -13,7 +13,7 @@ const MAX_SAVING: usize = 1_024;
 /// The memory for a deferred message, here and in the scheduler.
 pub(crate) const DEFERRAL_BYTES: u64 = 200;
 
-/// Names a deferred message: its key and its sequence number.
+/// Identifies a deferred message: its key and its sequence number.
 pub(crate) type DeferralId = (Topic, Seq);
 
 /// A deferred message without its payload.
@@ -91,7 +91,7 @@ impl Deferrals {
         all.filter(|deferral| deferral.failures.is_some()).count()
     }
 
-    /// Adds or replaces a message. `change` is `None` if the store has it like this.
+    /// Adds or replaces a message. `change` is `None` if the store already has this state.
     pub(crate) fn insert(
         &mut self,
         key: &Topic,
@@ -168,7 +168,7 @@ impl Deferrals {
         (self.unsaved.len() + self.saving.len()) as u64
     }
 
-    /// These changes, with the size of the messages that they keep in memory.
+    /// The number of unsaved changes, and the size of the messages that they keep in memory.
     pub(crate) fn unsaved(&self) -> Quantity {
         let entries = self.pending();
         let bytes = if entries > 0 { self.unsaved_bytes } else { 0 };
@@ -210,7 +210,7 @@ impl Deferrals {
     /// The store has failed, so the change is saved again.
     pub(crate) fn not_saved(&mut self, id: &DeferralId) {
         match self.saving.remove(id).filter(|_| self.all.contains_key(id)) {
-            // A later change saves this fact too.
+            // A newer change of the message is waiting, and it saves the flag `overtaken` too.
             Some(DeferralChange::Overtaken) if self.unsaved.contains_key(id) => {}
             change => self
                 .unsaved

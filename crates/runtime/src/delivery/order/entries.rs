@@ -11,7 +11,8 @@ use super::deferrals::Deferrals;
 use super::entry::{DeliveryState, EntryOrigin, LaneEntry, SendOrder, StorageState};
 use super::ordered::OrderedMap;
 
-/// Names an entry while it is in the lane. An entry stays while an answer for it is missing.
+/// Identifies an entry while it is in the lane. An entry is not removed while the destination or
+/// the store still has to answer for it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct EntryHandle(usize);
 
@@ -131,7 +132,7 @@ impl LaneEntries {
         self.index = self.build_index();
     }
 
-    /// Frees the room that a burst has left, if that is more than `capacity` entries.
+    /// Frees the unused capacity after a burst, if more than `capacity` entries are allocated.
     pub(crate) fn shrink(&mut self, capacity: usize) {
         if self.all.capacity() > capacity.max(4 * self.all.len()).max(16) {
             self.all.shrink_to_fit();
@@ -231,9 +232,9 @@ impl LaneEntries {
         self.index.writing.contains(&id)
     }
 
-    /// The older entries with the key of an entry that wait for their turn.
+    /// The waiting entries that have the same key as the entry `handle` and are older.
     pub(crate) fn older_waiting(&self, handle: EntryHandle) -> Vec<EntryHandle> {
-        // A message that has passed the queue does not wait for it.
+        // A message that was sent before the queue (`live_first`) does not wait for older messages.
         let Some(entry) = self.get(handle).filter(|entry| !entry.live_first) else {
             return Vec::new();
         };
@@ -270,9 +271,10 @@ impl LaneEntries {
         newer.filter_map(|(_, handle)| Some((*handle, self.get(*handle)?)))
     }
 
-    /// A retained message of the same key whose answer has to come first. A newer one must not be
-    /// replaced. An older one with QoS 2 is retained only when its exchange has finished, so it could
-    /// replace this one. A redriven message waits for any other, which may be the newer value.
+    /// The retained message of the same key, in flight, whose answer `entry` has to wait for. There
+    /// are three cases. If the other message is newer, `entry` must not replace it at the broker.
+    /// If it is older and has QoS 2, the broker may retain it only at the end of the exchange, so
+    /// it could replace `entry`. If `entry` was redriven, any other message may be the newer one.
     pub(crate) fn competing_value(
         &self,
         entry: &LaneEntry,
@@ -293,7 +295,8 @@ impl LaneEntries {
         (offer.exactly_once || is_redriven).then_some(handle)
     }
 
-    /// Whether an older retained value of the key of `entry` could still replace it after a crash.
+    /// Whether an older retained message with the key of `entry` could be sent again after a crash,
+    /// and replace `entry` at the broker.
     pub(crate) fn has_older_value(&self, entry: &LaneEntry, deferrals: &Deferrals) -> bool {
         deferrals.is_pending(entry.key(), None) || self.older_retained(entry).next().is_some()
     }

@@ -42,8 +42,8 @@ pub(crate) enum DeliveryState {
     /// The destination has retained it. It settles after older retained messages of its topic, so
     /// that after a crash they are sent again in their order (I08).
     Retained,
-    /// It was delivered or dropped during its write. It leaves the queue when the write has ended.
-    /// Or the results of the steps replace it, as soon as they are stored.
+    /// It only waits for a write, and then leaves the queue. Either it was delivered or dropped
+    /// during its own write, or the step results that replace it are being written.
     Done,
     /// It becomes a dead letter. `requested` says whether the store is writing the dead letter.
     GivenUp {
@@ -79,19 +79,22 @@ pub(crate) struct Offer {
 pub(crate) enum OfferKind {
     /// A normal offer. Later messages of the key do not wait for its answer.
     Pipelined,
-    /// Whether the destination accepts the key again.
+    /// Tests whether the destination accepts the key again.
     Retry,
-    /// Whether the broker closes the connection on the message. It is sent alone.
+    /// Tests whether the broker closes the connection on the message. It is sent alone.
     Probe,
-    /// Whether the broker accepts a smaller message than the suspect before it. It is sent alone.
+    /// Tests whether the broker accepts a smaller message than the suspect before it. It is sent
+    /// alone.
     SizeProbe,
-    /// Whether the broker accepts a [message that seemed too large](super::oversized). It is sent alone.
+    /// Tests whether the broker accepts a [message that seemed too large](super::oversized). It is
+    /// sent alone.
     Oversized,
-    /// Whether the destination accepts the message behind those of its key that always fail.
+    /// The first messages of a key keep failing. Tests whether the destination accepts the next
+    /// message of that key.
     Bypass,
 }
 
-/// What an answer without a verdict speaks of.
+/// The kind of problem that an answer without a verdict reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum FaultKind {
     /// The address is missing, forbidden or unavailable, or the login has failed.
@@ -114,12 +117,13 @@ pub(crate) enum EntryOrigin {
     Deferred,
 }
 
-/// How a message takes part in the retained value of its topic.
+/// What the lane knows about the retain flag of a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct RetainState {
     /// It was offered as a retained message.
     pub(crate) offered: bool,
-    /// The destination has a newer value, so the message is sent without the retain flag.
+    /// The destination has a newer retained message, so the message is sent without the retain
+    /// flag.
     pub(crate) overtaken: bool,
 }
 
@@ -128,15 +132,17 @@ pub(crate) struct RetainState {
 pub(crate) struct FailedAttempts {
     pub(crate) count: u32,
     pub(crate) first: Timestamp,
-    /// The failures that count, because the destination has accepted other messages meanwhile.
+    /// The failures that count toward `max_attempts`, because the destination has accepted other
+    /// messages meanwhile.
     pub(crate) spent: u32,
-    /// The same count for refusals of the address, which spend no attempt.
+    /// Like `spent`, for refusals of the address. They lead to a deferral, not to a dead letter.
     pub(crate) refused: u32,
     /// The kind of the latest failure.
     kind: FaultKind,
     /// When the failures of this kind began, with this message or an older one of its key.
     pub(crate) since: Timestamp,
-    /// How many failures of this kind have followed the last one that counts.
+    /// The failures of this kind since the last counted one. No other message was accepted in
+    /// between, so the destination may be at fault.
     pub(crate) unproven: u32,
     /// The number of the latest failure among the faults of the binding.
     pub(crate) latest: NonZeroU32,
@@ -163,7 +169,8 @@ pub(crate) struct LaneEntry {
     pub(crate) failures: Option<FailedAttempts>,
     /// The evidence against its key, while it is in flight as a probe.
     pub(crate) evidence: Option<Box<PoisonEvidence>>,
-    /// The message of the queue from which the steps have made this one, as their last result.
+    /// Set on the last result of the steps: the original message, which leaves the queue when this
+    /// result is stored.
     pub(crate) replaces: Option<Seq>,
 }
 
@@ -219,7 +226,7 @@ impl FailedAttempts {
         }
     }
 
-    /// The failures of a message that has failed by itself before it inherits those of its key.
+    /// Combines the message's own failures with those that it inherits from its key.
     pub(crate) fn with_inherited(self, inherited: Self) -> Self {
         if self.kind != inherited.kind {
             return self;
@@ -231,8 +238,9 @@ impl FailedAttempts {
         }
     }
 
-    /// Adds a failure. If other messages were accepted since the one before, it counts, and so does
-    /// the one before if it has the same kind (I35).
+    /// Adds a failure. It counts against the message only if other messages were accepted since the
+    /// previous failure. The previous failure then counts too, if it has the same kind and was not
+    /// counted yet (I35).
     pub(crate) fn add(
         &mut self,
         number: NonZeroU32,

@@ -7,9 +7,11 @@ use super::entry::SendOrder;
 /// A list keeps at least this much room when it shrinks.
 const MIN_CAPACITY: usize = 32;
 
-/// A map for positions that mostly come at the end and leave at the start, which needs no search.
+/// A sorted map. Most positions are inserted at the end and removed from the start, and neither
+/// needs a search.
 ///
-/// A message that is stored leaves the start of one list, and comes to the end of the other.
+/// There are two lists, so that this is also true when a message is stored: it moves from the start
+/// of `in_memory` to the end of `stored`.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct OrderedMap<T> {
     /// Both are sorted by their numbers.

@@ -1,8 +1,9 @@
 //! The deferred messages that seem too large for the broker (I36).
 //!
-//! A line that breaks during each long transfer looks the same. So these messages get the window of
-//! I10, but they wait apart from their keys, which go on. A retry may cost the connection, so only the
-//! oldest one is retried, once in `deferred.retry_interval`.
+//! This is a guess: a network that fails during each long transfer has the same effect. So these
+//! messages get the retry window of I10, and other messages of their keys do not wait for them. The
+//! broker may close the connection on a retry, so only the oldest message is retried, once in
+//! `deferred.retry_interval`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -43,8 +44,9 @@ impl OversizedMessages {
         saved.then_some((*seq, key, self.retry_at))
     }
 
-    /// A size and a time: messages with at least this size that were overdue then become dead letters
-    /// without a retry.
+    /// The size of the message that was just given up, and the time of its last refusal. Other
+    /// messages of at least this size become dead letters without a retry, if their retry window
+    /// was over at that time.
     pub(crate) const fn given_up(&self) -> Option<(u64, Duration)> {
         self.given_up
     }

@@ -24,8 +24,9 @@ const PARKED_BYTES: u64 = 130;
 /// The time between two retries of [`KeyClass::Closing`] keys, however many there are.
 const CLOSING_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
-/// For so long, all offered messages of a key inherit its failures, and not only the next one. So a
-/// good message among bad ones does not begin the window of its key again.
+/// After a message is given up, all messages of its key that are offered within this time inherit
+/// its failures. If only the next message did, one accepted message among failing ones would
+/// restart the retry window of the key.
 const INHERITANCE_LASTS: Duration = Duration::from_secs(10);
 
 /// A spilled key is read again when it has fewer parked messages before its range. A
@@ -38,11 +39,13 @@ pub(crate) enum KeyGate {
     /// They do not wait: they are sent in their order, before the queue.
     #[default]
     Open,
-    /// This time. Then the first message is offered, and the others wait for its answer.
+    /// They wait until this time. Then the first message is offered, and the others wait for its
+    /// answer.
     Until(Duration),
-    /// A probe, because nothing shows yet that the broker accepts the first message.
+    /// They wait for a probe, because it is not known yet whether the broker accepts the first
+    /// message.
     Untried,
-    /// The answer to this entry.
+    /// They wait for the answer to this entry.
     Answer(EntryHandle),
     /// The broker has refused the key at this time. Deferred messages that were overdue then become
     /// dead letters without an offer, because each offer would cost a connection.
@@ -70,7 +73,7 @@ pub(crate) enum KeyClass {
     Closing,
     /// The message is one of the [`OversizedMessages`]. Its key does not wait.
     Oversized,
-    /// A closing key without messages. It is remembered until its retry would be due.
+    /// Like `Closing`, but the key has no messages. It is remembered until its retry would be due.
     Empty,
 }
 
@@ -93,7 +96,7 @@ pub(crate) struct Scheduler {
     ranks: BTreeMap<KeyClass, BTreeSet<(Rank, Topic)>>,
     /// The parked messages that are not deferred.
     queued: BTreeMap<SendOrder, Topic>,
-    /// The failures of those among them whose entries are not in memory.
+    /// The failures of the parked messages whose entries are not in memory.
     failures: BTreeMap<Seq, FailedAttempts>,
     /// The spilled keys that have to be read again, each with the start of its range.
     refills: BTreeSet<(Seq, Topic)>,
@@ -169,17 +172,18 @@ impl Scheduler {
         !(self.queued.is_empty() && self.refills.is_empty())
     }
 
-    /// The memory for these messages in bytes.
+    /// The memory for the parked messages that are not deferred, in bytes.
     pub(crate) fn parked_memory(&self) -> u64 {
         (self.queued.len() + self.failures.len()) as u64 * PARKED_BYTES
     }
 
-    /// The memory for the keys and these messages in bytes.
+    /// The memory for the keys, the parked messages and the oversized messages, in bytes.
     pub(crate) fn memory(&self) -> u64 {
         self.key_bytes + self.parked_memory() + self.oversized.memory()
     }
 
-    /// The messages of a key share one copy of its text.
+    /// Returns the scheduler's own copy of `key` if it has one, so that the messages of a key share
+    /// one allocation.
     fn shared(&self, key: &Topic) -> Topic {
         let known = self.keys.get_key_value(key);
         known.map_or(key, |(known, _)| known).clone()
@@ -190,8 +194,8 @@ impl Scheduler {
         self.keys.get(key).map(|queue| queue.gate)
     }
 
-    /// Whether a message has to wait behind its key. A live message passes deferred ones (I10),
-    /// unless it could cost the connection.
+    /// Whether a message has to wait behind the other messages of its key. A live message passes
+    /// deferred ones (I10), unless the broker may close the connection on it.
     pub(crate) fn holds(&self, key: &Topic, live: bool) -> bool {
         self.keys.get(key).is_some_and(|queue| {
             let only_deferred = queue.queued.is_empty() && queue.evidence.is_none();
@@ -249,8 +253,9 @@ impl Scheduler {
         Some((key.clone(), self.spilled(key)?.clone()))
     }
 
-    /// Whether a key takes the entry `seq` of a page that begins at `start`: the page has its whole
-    /// range up to this entry, and the key needs more messages or has fewer than `max_parked`.
+    /// Whether the entry `seq`, from a page that begins at `start`, may be parked for a spilled
+    /// key. The page must cover the key's range up to this entry, so that no message is skipped.
+    /// Also, the key must need a refill or have fewer than `max_parked` parked messages.
     pub(crate) fn takes_refill(
         &self,
         key: &Topic,
@@ -370,8 +375,9 @@ impl Scheduler {
         });
     }
 
-    /// Leaves a stored message to the range of its key, if the key has one or has `max_parked` older
-    /// messages here. Returns whether it has done that.
+    /// Adds a stored message to the spilled range of its key, instead of parking it. This happens
+    /// if the key already has a range, or has `max_parked` older parked messages. Returns whether
+    /// the message was spilled.
     pub(crate) fn spill(&mut self, key: &Topic, seq: Seq, max_parked: usize) -> bool {
         let position = SendOrder::Stored(seq);
         let range = self.keys.get(key).and_then(|queue| match &queue.spilled {
@@ -407,7 +413,7 @@ impl Scheduler {
         }
     }
 
-    /// The failures with which a message of this key begins that is offered `now`.
+    /// The failures that a message of this key inherits if it is offered `now`.
     pub(crate) fn take_inherited_failures(
         &mut self,
         key: &Topic,
@@ -525,8 +531,8 @@ impl Scheduler {
         });
     }
 
-    /// Lets a key wait until its [`Self::retry_time`]. `in_bursts` is for a sink that may send a
-    /// message although the one before it is refused.
+    /// Lets a key wait until its [`Self::retry_time`]. Set `in_bursts` if the sink may send a
+    /// message although the previous one was refused. The key then resumes with short bursts.
     pub(crate) fn back_off(&mut self, key: &Topic, until: Duration, in_bursts: bool) {
         self.update(key, |queue| {
             if queue.gate != KeyGate::Until(until) {
@@ -618,7 +624,8 @@ impl Scheduler {
         }
     }
 
-    /// Changes a key, and gives it its new turn. A key that waits for nothing is removed.
+    /// Changes the state of a key, and updates its place in `ranks` and `refills`. A key that no
+    /// longer waits is removed.
     fn update<T>(&mut self, key: &Topic, change: impl FnOnce(&mut KeyQueue) -> T) -> T {
         let queue = self.keys.entry(key.clone()).or_insert_with(|| {
             self.key_bytes += key_bytes(key);
@@ -700,7 +707,8 @@ impl KeyQueue {
         if let Some(stored @ SendOrder::Stored(_)) = queued
             && self.defers().is_some()
         {
-            // The message is moved to the deferred ones, whatever the gate says.
+            // The key is refused, so this message has to be deferred too. That needs no offer, so
+            // it is due at once, whatever the gate is.
             return turn(KeyClass::Safe, 0, Duration::ZERO, stored);
         }
         let deferred = match self.deferred.first_key_value() {
@@ -715,7 +723,8 @@ impl KeyQueue {
                 turn(KeyClass::Safe, 0, Duration::ZERO, first?)
             }
             (KeyGate::Untried, _) => {
-                // The key with the most messages gains the most from a probe.
+                // Probe the key with the most parked messages first, because a success releases all
+                // of them.
                 let priority = self.queued.len().leading_zeros().into();
                 turn(KeyClass::Untried, priority, Duration::ZERO, first?)
             }

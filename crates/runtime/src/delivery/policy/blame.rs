@@ -18,8 +18,8 @@ use crate::delivery::order::{
 use crate::delivery::poison::PoisonEvidence;
 use crate::telemetry::ages::AgeTracker;
 
-/// The policy of one lane. It may let keys and the window wait, but only the lane moves messages.
-/// Times are monotonic.
+/// Decides for one lane what has caused a failure. The policy may pause keys and the send window,
+/// but only the lane moves messages. Times are monotonic.
 pub(crate) trait Blame: fmt::Debug + Send {
     // === what is sent next ===
 
@@ -106,7 +106,7 @@ pub(crate) trait Blame: fmt::Debug + Send {
         false
     }
 
-    /// The last call for each offer.
+    /// Called last for each offer, whatever its result was.
     fn ended(&mut self, attempt: &OfferAttempt);
 
     /// The link has changed. Returns the key on whose refusal the broker has closed the connection.
@@ -164,7 +164,7 @@ pub(crate) struct OfferAttempt {
     pub(crate) position: SendOrder,
     pub(crate) size: u64,
     pub(crate) is_deferred: bool,
-    /// Whether it is deferred on suspicion alone.
+    /// Whether the message was deferred because of a guess, and not because of an explicit refusal.
     pub(crate) was_suspected: bool,
     pub(crate) offer: Offer,
     pub(crate) failures: Option<FailedAttempts>,
@@ -186,7 +186,7 @@ pub(crate) struct DestinationFault {
 pub(crate) enum BlameDecision {
     /// Nothing shows a fault yet. The message waits for another offer, in its old position.
     Requeue,
-    /// The same, but a deferred message is not offered before its next retry.
+    /// Like `Requeue`, but a deferred message is not offered before its next retry.
     RequeueUntilRetry,
     /// The destination does not take the message now.
     Retry {
@@ -195,9 +195,10 @@ pub(crate) enum BlameDecision {
         /// The time of the retry; `None` if the message only waits behind an older one.
         at: Option<Duration>,
     },
-    /// The key is refused, and gets its second chance (I10).
+    /// The key is refused. The message is deferred, and retried until its retry window is over
+    /// (I10).
     Defer(Reason, Option<String>),
-    /// The same for a message that has to be stored first. It waits with its key meanwhile.
+    /// Like `Defer`, for a message that has to be stored first. It waits with its key meanwhile.
     DeferWhenStored(KeyBackOff),
     /// The size of the message seems to be refused.
     DeferOversized,

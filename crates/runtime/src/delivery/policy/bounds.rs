@@ -10,7 +10,7 @@ pub(crate) struct StoreBounds<'a> {
     pub(crate) queue: &'a QueueBounds,
     pub(crate) dead_letters: &'a DeadLetterBounds,
     pub(crate) usage: StoreUsage,
-    /// The messages that come into the queue first, and that `usage` does not count yet.
+    /// The messages that are about to enter the queue, and that `usage` does not count yet.
     pub(crate) queued_first: Quantity,
     /// The same for the dead letters.
     pub(crate) given_up_first: Quantity,
@@ -26,7 +26,7 @@ impl StoreBounds<'_> {
         self.queue.have_room(&length, size) && self.usage.queue_takes(before)
     }
 
-    /// Whether half of the bounds of the queue are left after a message.
+    /// Whether the queue is at most half full after a message of `size` bytes is added.
     pub(crate) fn leave_half(&self, size: u64) -> bool {
         let mut length = self.usage.queue;
         length += self.queued_first;

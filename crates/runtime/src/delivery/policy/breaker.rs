@@ -1,8 +1,8 @@
-//! What the faults of a destination say about the whole binding (I35).
+//! A circuit breaker: decides when faults of a destination pause the whole binding (I35).
 //!
-//! A fault lets only its key wait. If several keys meet one and no message is accepted in between, the
-//! destination is at fault. Then the breaker is *open*: the binding sends single messages, with pauses,
-//! until one gets a verdict.
+//! A single fault pauses only the key of its message. If several keys fail and no message is
+//! accepted in between, the destination is at fault. Then the breaker is *open*: the binding sends
+//! single messages, with pauses, until one gets a verdict.
 
 use std::num::NonZeroU32;
 use std::time::Duration;
@@ -14,14 +14,15 @@ use crate::delivery::order::{
 };
 use crate::delivery::refusals::Refusals;
 
-/// The breaker opens when so many keys have begun to wait.
+/// The breaker opens when this many keys have begun to wait.
 const OPENS_AT: u32 = 3;
 /// The longest pause of an open breaker. A healthy key may be among the failing ones.
 const MAX_PAUSE: Duration = Duration::from_secs(1);
 /// A bypass follows the failure before it within this time, or not at all. Otherwise the destination
 /// may have recovered in between, and the wrong message would be blamed.
 const BYPASS_DEADLINE: Duration = Duration::from_millis(250);
-/// For the same reason, a bypass that fails is followed by a pause that is so many times longer.
+/// After a failed bypass, the next one waits this many times as long as the failed request took.
+/// This makes it unlikely that the destination recovers exactly during a bypass.
 const BYPASS_PAUSE: u32 = 100;
 /// How many messages of a key can be bypassed together.
 const MAX_BYPASSED: usize = 4;
@@ -33,11 +34,12 @@ pub(super) struct CircuitBreaker {
     /// The value of `faults` when the newest of the accepted messages was offered.
     accepted: u32,
     hold: Option<BindingHold>,
-    /// How many keys have begun to wait during the hold.
+    /// How many keys have begun to wait since the latest verdict.
     new_keys: u32,
-    /// The offers while the breaker is open.
+    /// The number of offers since the breaker opened.
     probes: u32,
-    /// The key of the first fault since the latest verdict, and whether all later ones had it too.
+    /// The key of the first fault since the latest verdict, and whether all later faults had the
+    /// same key.
     failing: Option<(Topic, bool)>,
     /// The destination has asked for a pause until this time.
     not_before: Duration,
@@ -47,7 +49,7 @@ pub(super) struct CircuitBreaker {
     gave_up_at: Option<Duration>,
 }
 
-/// The faults since a key has begun to wait, if no message has got a verdict since.
+/// A series of faults with no verdict in between. It begins when a key starts to wait.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct BindingHold {
     pub(crate) refusals: Refusals,
@@ -82,7 +84,8 @@ impl BypassedMessage {
 }
 
 impl CircuitBreaker {
-    /// Counts the faults. It says whether an offer was made before or after a fault.
+    /// The number of faults so far. Each offer records it, which shows later whether the offer was
+    /// made before or after a fault.
     pub(super) const fn faults(&self) -> u32 {
         self.faults
     }
@@ -105,7 +108,8 @@ impl CircuitBreaker {
         self.new_keys >= OPENS_AT
     }
 
-    /// Whether a key that does not wait has the next turn. The waiting ones may all be bad.
+    /// Whether the next offer should use a key that has not failed yet. Every second offer of an
+    /// open breaker does, because each waiting key may have a fault of its own.
     pub(super) fn prefers_queue(&self, now: Duration) -> bool {
         self.is_open() && self.probes % 2 == 1 && self.last_bypassed(now).is_none()
     }
@@ -125,8 +129,9 @@ impl CircuitBreaker {
         number
     }
 
-    /// A key has to wait; `is_new` unless it has waited before. `asked` is the end of a pause that the
-    /// destination asks for. Returns until when the whole binding has to wait.
+    /// Records that a key has to wait. `is_new` is false if it was already waiting. `asked` is the
+    /// end of a pause that the destination asks for. If the whole binding has to wait, returns
+    /// until when.
     pub(super) fn key_waits(
         &mut self,
         hold: BindingHold,
@@ -134,7 +139,8 @@ impl CircuitBreaker {
         asked: Option<Duration>,
         first_probe: Duration,
     ) -> Option<Duration> {
-        // A key that is known to fail says nothing about the others, unless they fail too.
+        // Another fault of a key that is already failing is no evidence against the destination,
+        // unless other keys fail too.
         if !is_new && self.hold.is_none() {
             return None;
         }
@@ -168,7 +174,8 @@ impl CircuitBreaker {
     pub(super) fn accepted(&mut self, offer: &Offer) {
         self.accepted = self.accepted.max(offer.faults);
         if offer.faults == self.faults {
-            // An operator may have ended the pause.
+            // A message that was sent after the latest fault was accepted, so forget the pause that
+            // the destination asked for. An operator may have forced this retry during the pause.
             self.not_before = Duration::ZERO;
         }
     }
@@ -195,7 +202,7 @@ impl CircuitBreaker {
         let gives_up =
             self.has_one_failing_key() && self.gave_up_at.is_none_or(|at| now >= at + window);
         if gives_up {
-            // The next message may have another key, and then be the only one that fails.
+            // Reset `failing`, so that a different key can count as the only failing key next.
             (self.gave_up_at, self.failing) = (Some(now), None);
         }
         gives_up
@@ -233,7 +240,8 @@ impl CircuitBreaker {
         true
     }
 
-    /// The message behind which the next offer is taken, if a bypass is due.
+    /// If a bypass is due, the last of the failing messages. The bypass offers the next message of
+    /// the same key.
     pub(super) fn last_bypassed(&self, now: Duration) -> Option<&BypassedMessage> {
         let bypass = self.bypass.as_ref()?;
         bypass

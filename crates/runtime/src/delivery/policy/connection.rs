@@ -1,4 +1,5 @@
-//! Blame on a connection that carries all messages in their order, such as MQTT (I06, I36).
+//! Finds the cause of failures on a connection that carries all messages in their order, such as
+//! MQTT (I06, I36).
 //!
 //! If the connection ends, the [detector](crate::delivery::poison) of the session searches for the message that has
 //! caused that. If the broker refuses a message for now, the whole lane waits at first, and then only
@@ -16,8 +17,8 @@ use crate::delivery::order::{EntryHandle, KeyClass, KeyGate, OfferKind, Schedule
 use crate::delivery::poison::{PoisonCause, PoisonDetector, Strike, StrikeKind};
 use crate::delivery::session::SessionShare;
 
-/// A message that is refused for now holds up the other keys for about this long. Then only its own
-/// key waits, because the quota may be one for its topic.
+/// A message that is refused for now blocks the other keys for about this long. After that only its
+/// own key waits, because the broker's quota may apply only to that topic.
 const MAX_HEAD_OF_LINE_WAIT: Duration = Duration::from_secs(3);
 /// If the connection ends within this time after a refusal, the refusal is taken as the reason.
 const AFTER_A_REFUSAL: Duration = Duration::from_secs(2);
@@ -28,7 +29,7 @@ const MESSAGE_CODES: [u8; 4] = [0x95, 0x99, 0x9A, 0x9B];
 /// `deferred.retry_interval`.
 const OVERSIZED_MIN_UPTIME: Duration = Duration::from_secs(10);
 
-/// The part of one lane in the search of its session. Times are monotonic.
+/// The policy of one lane. All lanes of a session share one `PoisonDetector`. Times are monotonic.
 #[derive(Debug)]
 pub(crate) struct ConnectionBlame {
     session: SessionShare,
@@ -94,12 +95,14 @@ impl ConnectionBlame {
         let cause = self.session.detector(|detector| {
             let cause = detector.strike(evidence, &strike, |n| cx.settings.delay(n));
             if cx.link.get().is_up() && !cx.link.is_unchanged() {
-                // The lane has seen the next connection before this answer.
+                // The reconnect was reported before this answer, when the detector did not know of
+                // the lost probe yet. So report it again.
                 detector.reconnected(cx.link.up_since());
             }
             cause
         });
-        // No other message could show that the connection works, because the queue waits for this one.
+        // The queue waits for this message, so no other message can show that the connection works.
+        // Count the close as a refusal without that evidence.
         let blocks_queue = kind == StrikeKind::KnownTopic && cx.queue_waits;
         match cause.or(blocks_queue.then_some(PoisonCause::Topic)) {
             None => BlameDecision::RequeueUntilRetry,
@@ -108,7 +111,8 @@ impl ConnectionBlame {
                 BlameDecision::Defer(Reason::SuspectedRefusal, Some(why.to_owned()))
             }
             Some(PoisonCause::Size) => BlameDecision::DeferOversized,
-            // The retry window of the message has passed in the queue.
+            // The message was retried from the queue for its whole retry window, so it is not
+            // deferred.
             Some(PoisonCause::Message) => {
                 let why =
                     "the broker accepts later messages of this topic, but never answers this one";
@@ -167,8 +171,8 @@ impl Blame for ConnectionBlame {
     fn offered(&mut self, attempt: &mut OfferAttempt, cx: &mut BlameContext<'_>) {
         let kind = attempt.offer.kind;
         if self.is_admitted_alone {
-            // A broker that refuses by closing does so at once: within 2 s, and the time for up to
-            // 64 kB at 64 kbit/s.
+            // A broker that refuses by closing the connection does so at once. Allow 2 s, plus the
+            // time to send the message (at most 64 kB of it) at 64 kbit/s.
             let timeout = Duration::from_millis(2_000 + attempt.size.min(64_000) / 8);
             self.isolated = Some(IsolatedOffer {
                 handle: attempt.handle,
@@ -225,7 +229,8 @@ impl Blame for ConnectionBlame {
             || (window.take_others_flow() && is_repeated);
         let refusals =
             (!only_the_key && offer.round == window.round()).then(|| window.shrink(key, now));
-        // If another key already waits, the keys have no common order any more.
+        // If a key is already parked, the order between keys is already lost. Blocking the whole
+        // lane would not preserve it.
         let has_waited = window.refused_for(now) >= MAX_HEAD_OF_LINE_WAIT
             || cx.scheduler.oldest_stored().is_some();
         let steps_aside = offer.was_parked || has_waited;

@@ -4,8 +4,9 @@
 //! a cache of the store, and are evicted when memory is short. A message that has just arrived belongs
 //! to the share of its source until it is offered or stored.
 //!
-//! A lane reserves memory before it offers a message or reads the store. Without memory it waits for its
-//! own answers, or else for an overdraft.
+//! A lane reserves memory before it offers a message or reads the store. If its share is used up,
+//! it waits until its messages in flight are answered. If it has none, it waits for an overdraft:
+//! extra memory for one message.
 
 use std::sync::Arc;
 
@@ -22,7 +23,7 @@ const RESTORE_ROOM: u64 = 300_000;
 /// The memory of the messages of a lane at one moment.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct MemoryUse {
-    /// Pinned messages that end with the next answer of the destination or of the store.
+    /// Pinned messages that are freed when the destination or the store answers.
     pub(crate) active: u64,
     /// Pinned messages that are delivered. They may wait for later offers, or for a disk that hangs.
     pub(crate) delivered: u64,
@@ -37,11 +38,12 @@ pub(crate) struct MessageMemory {
     runtime: Arc<RuntimeMemory>,
     session: Arc<SinkSession>,
     share: PoolShare,
-    /// The flag says whether its message was offered. The next message needs a new overdraft.
+    /// The extra memory for one message, and whether that message has been offered. The next
+    /// message needs a new overdraft.
     overdraft: Option<(Overdraft, bool)>,
     /// The memory of the message that was evicted last. The next read returns that message.
     evicted: u64,
-    /// The lane can do nothing until it has this much.
+    /// The size of the overdraft that the lane waits for; 0 if it needs none.
     wanted: u64,
 }
 
@@ -82,7 +84,8 @@ impl MessageMemory {
         }
     }
 
-    /// A lane that cannot send borrows nothing, because an outage may last for days.
+    /// The most memory that the lane may use. A lane that cannot send gets only its guaranteed
+    /// share, because it would keep borrowed memory for the whole outage, which may last for days.
     pub(crate) fn limit(&self, can_send: bool) -> u64 {
         if can_send {
             self.share.fair()
@@ -96,7 +99,7 @@ impl MessageMemory {
         self.share.fair() / 4 * 3
     }
 
-    /// How much is read at once, and kept ahead of the offers: at most so many `entries`.
+    /// How much is read at once, and kept ahead of the offers: at most `entries` messages.
     pub(crate) fn page(&self, entries: usize, can_send: bool) -> ReadLimit {
         let bytes = (self.limit(can_send) / 8).max(self.share.guaranteed() / 4);
         let fitting = usize::try_from(bytes / ENTRY_OVERHEAD).unwrap_or(usize::MAX);
@@ -145,7 +148,8 @@ impl MessageMemory {
 
     /// Reserves `bytes` for the only message that the lane works on, however large it is.
     fn reserve_for_one(&mut self, bytes: u64, used: MemoryUse) -> bool {
-        // If the offer has to wait, only the worker may take the overdraft: it then repeats the offer.
+        // If an offer already waits for an overdraft, do not take one here. The worker has to
+        // receive it, because only then does it wake up and repeat the offer.
         if !used.can_send || used.active > 0 || self.needs_overdraft() {
             return false;
         }
@@ -161,7 +165,7 @@ impl MessageMemory {
         true
     }
 
-    /// The lane looks for its next step anew.
+    /// Forgets the need for an overdraft, before the lane chooses its next step again.
     pub(crate) const fn forget_wanted(&mut self) {
         self.wanted = 0;
     }
@@ -171,7 +175,7 @@ impl MessageMemory {
         self.wanted > 0
     }
 
-    /// Waits for that overdraft. The result goes to [`Self::add_overdraft`].
+    /// Waits for the overdraft that the lane needs. The result goes to [`Self::add_overdraft`].
     pub(crate) fn wait_for_overdraft(&self) -> BoxFuture<'static, Option<Overdraft>> {
         self.runtime.overdraft(self.session.memory(), self.wanted)
     }
@@ -226,8 +230,8 @@ impl KeyMemory {
         key_memory(scheduler, deferrals) >= self.share.fair() * percent / 100
     }
 
-    /// Whether there is memory for one more deferred message. It leaves some for parked messages. The
-    /// first one always fits.
+    /// Whether there is memory for one more deferred message, with a reserve left for parked
+    /// messages. The first deferred message always fits.
     pub(crate) fn can_defer(
         &self,
         key: &Topic,
@@ -235,7 +239,7 @@ impl KeyMemory {
         deferrals: &Deferrals,
     ) -> bool {
         let bytes = with_deferral(key, scheduler, deferrals) + self.share.guaranteed() / 4;
-        // Parked messages give up their place when they are deferred.
+        // The memory of parked messages is not counted, because it is freed when they are deferred.
         deferrals.quantity().entries == 0
             || bytes.saturating_sub(scheduler.parked_memory()) <= self.share.fair()
     }

@@ -1,8 +1,8 @@
-//! Blame at a destination that answers each request by itself, and keeps only the order of each key
-//! (I35).
+//! Finds the cause of failures at a destination that answers each request separately, and keeps
+//! only the order within each key (I35).
 //!
-//! The key of the message always waits, and the [breaker](super::breaker) says when the whole binding
-//! does. For the design see `docs/adr/0044-blame-needs-evidence.md`.
+//! After a fault, the key of the message always waits. The [breaker](super::breaker) decides
+//! whether the whole binding waits too. For the design see `docs/adr/0044-blame-needs-evidence.md`.
 
 use std::time::Duration;
 
@@ -21,12 +21,13 @@ use crate::telemetry::ages::AgeTracker;
 
 /// The longest pause that a destination can ask for.
 const MAX_RETRY_AFTER: Duration = Duration::from_secs(3_600);
-/// A message is bypassed only after so many failures in a row, also if `max_attempts` is lower.
+/// A message is bypassed only after this many failures in a row, even if `max_attempts` is lower.
 const MIN_FAILURES_TO_BYPASS: u32 = 3;
-/// Faults count as a hold after this time. The first retry, or the next message, is usually accepted.
+/// The binding is reported as blocked only when faults have lasted this long. Usually the first
+/// retry or the next message is accepted before that.
 const MIN_HOLD: Duration = Duration::from_secs(1);
-/// For so long after an accepted message, a key that has used up its window needs no new evidence that
-/// the destination works.
+/// An accepted message proves for this long that the destination works. Within this time, a key
+/// whose retry window is over needs no further proof to give up a failing message.
 const EVIDENCE_LASTS: Duration = Duration::from_secs(10);
 
 /// The faults of one binding.
@@ -38,8 +39,9 @@ pub(crate) struct RequestBlame {
 }
 
 impl RequestBlame {
-    /// The address of the message is missing or forbidden. If it comes from the message, the key is
-    /// deferred. Otherwise the binding waits, unless it turns out that other messages are accepted.
+    /// The address of the message is missing or forbidden. If the address depends on the message,
+    /// the key is deferred. If all messages have the same address, the binding waits, unless it
+    /// turns out that other messages are accepted.
     fn address_refused(
         &mut self,
         attempt: &mut OfferAttempt,
@@ -97,7 +99,8 @@ impl RequestBlame {
             failures.spent >= max_attempts || (is_last_attempt && now < self.evidence_until);
         if is_proved || (is_overdue && self.breaker.gives_up(window, now)) {
             if failures.spent > 0 || is_proved {
-                // A key that has failed for the whole window spends only one attempt on each further message.
+                // If the key has failed for the whole retry window, each further message of it gets
+                // only one attempt.
                 let spent = if is_over { max_attempts - 1 } else { 0 };
                 let next = failures.of_next_message(spent, cx.time.now().wall);
                 cx.scheduler.inherit_failures(&attempt.key, next);
@@ -116,7 +119,8 @@ impl RequestBlame {
         decision
     }
 
-    /// Returns all failures of the message; `None` if it only shares the fate of an older one.
+    /// Counts a failure, and returns all failures of the message. Counts nothing and returns `None`
+    /// if the key already waits because an older message has failed.
     fn count_failure(
         &mut self,
         attempt: &mut OfferAttempt,
@@ -199,7 +203,8 @@ impl RequestBlame {
 }
 
 impl Blame for RequestBlame {
-    /// There are probes only if the binding had an ordered connection before a restart.
+    /// This policy creates no probes. The scheduler has some only if messages were deferred before
+    /// a restart, when the binding still used an ordered connection.
     fn diagnostic_offers(&self, cx: &DiagnosticContext<'_>) -> Vec<Scheduled> {
         let bypass = self.next_bypass(cx).into_iter();
         bypass.chain(cx.scheduler.probes()).collect()
@@ -229,7 +234,8 @@ impl Blame for RequestBlame {
         self.destination_works(cx);
     }
 
-    /// Sending them again would break the order.
+    /// The lane gives these messages up. A later message of their key was accepted, so sending them
+    /// again would break the order.
     fn take_bypassed(&mut self, offer: &Offer) -> Vec<BypassedMessage> {
         match offer.kind {
             OfferKind::Bypass => self.breaker.take_bypassed(),

@@ -18,7 +18,8 @@ const GROWTH: LimitGrowth = LimitGrowth {
     min_cooldown: GROWTH_INTERVAL,
     max_cooldown: GROWTH_INTERVAL,
 };
-/// A burst does not wait longer for one message, because the broker may never answer it.
+/// The next burst waits at most this long for a single missing answer, because the broker may never
+/// send it.
 const BURST_TIMEOUT: Duration = Duration::from_secs(2);
 /// Timers fire late. Messages that were due within this time may be sent together, so that the rate
 /// of `catch_up` is reached.
@@ -79,7 +80,8 @@ impl SendWindow {
             .map(|at| at + BURST_TIMEOUT)
     }
 
-    /// Counts the pauses. Messages that were offered in one round count as one refusal.
+    /// The number of the current round. Each pause begins a new round. The refusals of messages
+    /// from one round count as one refusal.
     pub(crate) const fn round(&self) -> u32 {
         self.round
     }

@@ -14,9 +14,10 @@ const MAX_UNWRITTEN_AGE: Duration = Duration::from_secs(1);
 /// The writes of one lane. Times are monotonic.
 #[derive(Debug, Default)]
 pub(crate) struct WritePolicy {
-    /// When the oldest unwritten message was last delivered.
+    /// When the destination last accepted a message that was the oldest unwritten one.
     progress_at: Duration,
-    /// The source waits for the messages up to this arrival.
+    /// Messages with an arrival number up to this one are written at once, because the source waits
+    /// for their acknowledgements.
     write_through: u64,
 }
 

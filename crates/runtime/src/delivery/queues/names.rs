@@ -17,7 +17,7 @@ pub struct QueueNames {
     bindings: BTreeMap<BindingKey, BindingKey>,
     /// The queue to which each reassigned one belongs.
     reassigned: BTreeMap<BindingKey, BindingKey>,
-    /// Each queue that has got others: its own key, and then theirs.
+    /// For each queue to which others were reassigned: its own key, followed by their keys.
     parts: BTreeMap<BindingKey, Vec<BindingKey>>,
     /// The name of the route of each queue of step state.
     pub(super) states: BTreeMap<BindingKey, Name>,
@@ -54,7 +54,8 @@ impl QueueNames {
         names
     }
 
-    /// The trail and running jobs may still use the id in `stored` as a name.
+    /// Lets the binding id in `stored` resolve to `queue`, because the trail and running jobs may
+    /// still use that id as a name.
     fn add_former_name(&mut self, stored: &BindingKey, queue: &BindingKey) {
         let entry = self.queues.entry(QueueId::binding_of(stored));
         entry.or_insert_with(|| queue.clone());

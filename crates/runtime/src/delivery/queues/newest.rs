@@ -1,4 +1,4 @@
-//! Remembers which retained values are the newest while a route moves or a binding is retired.
+//! Remembers which retained messages are the newest while a route moves or a binding is retired.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher as _, Hash};
@@ -6,10 +6,12 @@ use std::hash::{BuildHasher as _, Hash};
 use bridge_core::Timestamp;
 use parking_lot::Mutex;
 
-/// For how many topics the newest value is known: about 2 MiB. The fetch corrects the others.
+/// The most topics that are remembered; they take about 2 MiB. For further topics, a later fetch of
+/// the retained messages corrects the destination.
 const MAX_TOPICS: usize = 100_000;
 
-/// When the newest retained value of each topic at each place was received, by a hash of both.
+/// When the newest retained message was received, for each session and topic. The key of the map is
+/// a hash of both.
 #[derive(Debug, Default)]
 pub(crate) struct NewestValues(Mutex<HashMap<u64, Timestamp>>);
 

@@ -14,7 +14,8 @@ use crate::RouteSpec;
 
 /// The name of the record in a [`StateStore`].
 const DOCUMENT: &str = "queues.json";
-/// The name of the pauses beside the lease. They are a [`QueueRecord`] without reassigned queues.
+/// The name of the document with the pauses in the store of the lease. It is a [`QueueRecord`]
+/// without reassigned queues.
 const PAIR_DOCUMENT: &str = "pauses.json";
 /// How long a call waits for the store.
 const STORE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -37,13 +38,13 @@ pub struct QueueRecorder {
     known: watch::Sender<QueueRecord>,
     /// The pauses and resumes of this process that the store does not have yet.
     unsaved_pauses: parking_lot::Mutex<BTreeMap<BindingKey, LocalPause>>,
-    /// Held during each call, so that an older result never replaces a newer one.
+    /// Locked during each call, so that an older result never replaces a newer one.
     calling: Mutex<()>,
     pair: Option<PairPauses>,
 }
 
-/// The pauses of replicas that share only a lease. The record of each replica has a copy, for a start
-/// at which the store of the lease is away.
+/// The pauses of replicas that share a lease but no queues. Each replica keeps a copy in its own
+/// record, in case the store of the lease is unavailable at its start.
 #[derive(Debug)]
 struct PairPauses {
     state: Arc<dyn StateStore>,
@@ -56,7 +57,7 @@ struct PairPauses {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct LocalPause {
     paused: bool,
-    /// Otherwise it ends with the process.
+    /// Whether the change is saved. If not, it lasts only until the process ends.
     should_save: bool,
 }
 
@@ -74,7 +75,8 @@ impl QueueRecord {
         all.filter_map(|(from, to)| Some((from.parse().ok()?, to.parse().ok()?)))
     }
 
-    /// Gives the queue `from`, and those that it has got, to the queue `to`.
+    /// Reassigns the queue `from` to the queue `to`, together with all queues that were reassigned
+    /// to `from`.
     pub fn reassign(&mut self, from: &BindingKey, to: &BindingKey) {
         let (from, to) = (from.to_string(), to.to_string());
         self.reassigned.remove(&to);
@@ -84,8 +86,9 @@ impl QueueRecord {
         self.reassigned.insert(from, to);
     }
 
-    /// Gives each binding the queue with its ids, even if that was reassigned. Of the `stored` keys,
-    /// those of older versions have no session; they go to the binding with their id, once.
+    /// Gives each binding the queue that has its ids, even if that queue was reassigned. Keys in
+    /// `stored` that an older version wrote have no session id. Such a queue is reassigned to the
+    /// binding with the same id, unless it has been reassigned before.
     fn claim(&mut self, routes: &[RouteSpec], stored: &[BindingKey]) {
         let old: BTreeSet<_> = stored
             .iter()
@@ -159,8 +162,8 @@ impl QueueRecorder {
         self.known.borrow().clone()
     }
 
-    /// Calls `apply` with whether `queue` is paused, after setting that to `wanted`. No other call
-    /// comes in between. The change holds in this process at once.
+    /// Pauses or resumes `queue` if `wanted` is set, and then calls `apply` with whether it is
+    /// paused. Both happen under one lock. The change takes effect in this process at once.
     pub(crate) fn with_pause<T>(
         &self,
         queue: &BindingKey,
@@ -213,7 +216,8 @@ impl QueueRecorder {
                 for (queue, pause) in &pauses {
                     record.set_paused(queue, pause.paused);
                 }
-                // An empty document stays, or the next replica would fill it with its old pauses.
+                // Keep the document even if it is empty. If it were missing, the next replica would
+                // create it from its outdated pauses.
                 let is_needed = text.is_some()
                     || !pauses.is_empty()
                     || (is_active && !record.paused.is_empty());
@@ -276,7 +280,8 @@ impl QueueRecorder {
     ) -> Result<(), StoreError> {
         let edit = |record: &mut QueueRecord| {
             record.claim(routes, stored);
-            // Other replicas may have other bindings and other messages.
+            // Clean up only a record that is not shared. Other replicas may have other bindings and
+            // other messages.
             if !self.is_shared {
                 let specs = || routes.iter().flat_map(|route| &route.bindings);
                 record
@@ -320,7 +325,8 @@ impl QueueRecorder {
         let record = update.await?;
         let mut unsaved = self.unsaved_pauses.lock();
         self.known.send_replace(record.clone());
-        // The pauses of a pair are saved when the store of the lease has them.
+        // With a lease, a pause counts as saved only when `share_pauses` has written it to the
+        // store of the lease.
         if self.pair.is_none() {
             unsaved.retain(|queue, pause| pauses.get(queue) != Some(pause));
         }

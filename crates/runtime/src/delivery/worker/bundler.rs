@@ -46,7 +46,8 @@ struct BundlerState {
     waiting: VecDeque<AdmittedMessage>,
     /// The sum of their sizes.
     bytes: u64,
-    /// No further message comes before these are answered, so lingering is useless.
+    /// Whether the lane offers no more messages until the waiting ones are answered. The bundle is
+    /// then sent without waiting for `linger`.
     is_urgent: bool,
     is_sending: bool,
     /// The highest number of messages to try next, after a bundle had no room for all. Without it, a whole
@@ -155,7 +156,7 @@ impl<'a> Bundler<'a> {
                 bundle.payload.len() as u64
             });
             count = match size {
-                // Fewer messages compress a little worse.
+                // Aim 10 % below the limit, because fewer messages compress a little worse.
                 Ok(size) if count > 1 && size > room => {
                     usize::try_from(count as u64 * room / size * 9 / 10).unwrap_or(1)
                 }
@@ -250,7 +251,7 @@ impl BundlerState {
 
     /// Gives the first `count` messages the answer to their bundle.
     fn answer(&mut self, count: usize, mut answer: Answer) {
-        // The lane says anew whether it has more messages, when it knows these answers.
+        // The worker sets this flag again after the lane has processed these answers.
         self.is_urgent = false;
         let others = match answer {
             Answer::Answered { by, code, .. } => match Verdict::of(by, code) {
@@ -262,7 +263,8 @@ impl BundlerState {
         for admitted in self.waiting.drain(..count) {
             self.bytes -= admitted.message.size();
             admitted.reply.send(Ok(answer.clone()));
-            // The lane tests each message alone that has timed out. One of them is enough.
+            // Report the timeout only for the first message. The lane sends each timed-out message
+            // alone as a probe, and one probe for the bundle is enough.
             if answer == Answer::Unanswered(Unanswered::TimedOut) {
                 answer = Answer::Unanswered(Unanswered::AfterAnother);
             }
@@ -280,8 +282,8 @@ impl BundlerState {
     }
 }
 
-/// A bundle is packed only after its messages were admitted. So a refusal by the bridge itself
-/// takes the form of the broker's.
+/// The answer for a bundle that the bridge itself refuses to send. Its messages are already
+/// admitted, so the refusal is reported like a PUBACK with a reason code.
 fn not_sent(code: ReasonCode, why: impl Display) -> Answer {
     Answer::Answered {
         by: AckPacket::PubAck,

@@ -1,4 +1,5 @@
-//! A lane before brokers that close, stay silent or limit the rate, for minutes of virtual time.
+//! Runs a lane for minutes of virtual time against brokers that close the connection, do not answer
+//! or limit the rate.
 
 use std::collections::BTreeMap;
 
@@ -744,7 +745,8 @@ fn i34_a_lane_with_little_memory_evicts_messages_and_still_sends_all_in_order() 
     }
 }
 
-/// A lane that has deferred 300 messages of so many `topics`, and now has the memory for about ten topics.
+/// A lane that has deferred 300 messages on `topics` different topics, and now has the memory for
+/// about ten topics.
 fn with_too_many_deferrals(refusal: ModelReply, topics: usize) -> LaneScenario {
     let mut scene = LaneScenario::new(20, denying(refusal));
     scene.queue(

@@ -154,7 +154,8 @@ fn i35_a_long_hold_does_not_shorten_the_window_of_later_failures() {
     let failures = given_up_after(1, &vec![FAILED; 1_000]).unwrap();
     let answers = [vec![MISSING; failures], vec![FAILED; 1_000]].concat();
     let after_hold = given_up_after(1, &answers).unwrap() - failures;
-    // The pauses between the attempts are already long after the hold.
+    // The back-off grew while the whole binding was blocked, so the pauses between the attempts are
+    // already long.
     assert!(after_hold > failures / 2, "{after_hold} of {failures}");
 }
 
@@ -352,7 +353,7 @@ fn i35_a_backlog_is_not_given_up_while_the_destination_fails_for_all_keys() {
 
 #[test]
 fn a_server_that_fails_for_longer_than_the_window_costs_a_good_message() {
-    // The pauses between the attempts are at most a minute, and the window has 15.
+    // The pauses between the attempts are at most a minute, and the retry window is 15 minutes.
     assert!(given_up_after(1, &vec![FAILED; 1_000]).is_some_and(|failures| failures >= 15));
 }
 

@@ -1,8 +1,9 @@
 //! Learns the largest bundle that a broker accepts, if the broker does not announce it.
 //!
-//! Some brokers refuse a large packet by closing the connection, and a line that breaks looks the same. So
-//! a lost bundle halves the size only for a moment. Then each accepted bundle doubles it. Each time that
-//! this costs a connection again, the limit holds twice as long.
+//! Some brokers refuse a large packet by closing the connection, which looks the same as a network
+//! failure. So a lost bundle halves the limit only for a short time. After that, each accepted
+//! bundle doubles the limit. Each time that a larger bundle is lost again, the reduced limit lasts
+//! twice as long.
 
 use std::time::Duration;
 
@@ -74,8 +75,9 @@ impl SizeLimit {
             self.shrink(size);
             return;
         }
-        // Probably the line, which may explain the earlier losses too. If it happens again, the broker
-        // may have a new limit.
+        // The broker has accepted this size before, so the network is the likely cause, perhaps of
+        // the earlier losses too. But the broker may have a new limit. Halve `largest_accepted`, so
+        // that repeated losses do reduce the size.
         self.largest_accepted /= 2;
         if let Some((_, limit)) = &mut self.assumed {
             limit.set_cooldown(MIN_LIFETIME);
