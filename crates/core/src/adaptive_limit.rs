@@ -26,7 +26,7 @@ pub struct AdaptiveLimit {
     value: u64,
     /// Below this, the limit doubles.
     threshold: u64,
-    /// How long the latest reduction holds.
+    /// How long the latest reduction lasts before the limit may grow.
     cooldown: Duration,
     /// The time of the first success since the reduction, or of the latest step.
     since: Option<Duration>,

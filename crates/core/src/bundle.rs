@@ -137,7 +137,8 @@ impl BundleReader {
             read_message(&mut reader)?;
             left += 1;
         }
-        // A clock may be wrong, and a broker may shorten an expiry interval. So the shorter time counts.
+        // The clocks and the broker's expiry countdown both show how long the bundle has waited. A
+        // clock may be wrong, and a broker may shorten an expiry interval, so use the shorter time.
         let countdown = bundle.properties.message_expiry;
         let at_broker = countdown.map_or(u32::MAX, |left| COUNTDOWN.saturating_sub(left));
         Ok(Self {

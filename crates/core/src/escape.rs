@@ -1,8 +1,8 @@
-//! Escapes for texts of other people, which must not control a terminal or forge a line.
+//! Escapes untrusted text, so that it cannot control a terminal or forge a log line.
 
 use std::fmt::Write as _;
 
-/// Makes a text of other people safe for a terminal, on one line. Backslashes and the characters of
+/// Makes untrusted text safe for a terminal, on one line. Backslashes and the characters of
 /// [`is_unsafe`] become escapes.
 pub fn escape(text: &str) -> String {
     escape_where(text, |c| c == '\\' || is_unsafe(c))

@@ -46,8 +46,9 @@ impl MemoryBudget {
         self.share(15).min(36 * MIB)
     }
 
-    /// For further received messages, which sources read past because the answers to their own messages
-    /// are behind them. Without this memory, the messages may be lost.
+    /// Extra memory for a source whose connection also publishes. The source has to read further
+    /// messages to reach the broker's answers behind them. Without this memory, those messages may
+    /// be lost.
     pub const fn source_reserve(self) -> u64 {
         self.share(16)
     }
@@ -72,7 +73,7 @@ impl MemoryBudget {
         self.share(12).min(self.cache_limit)
     }
 
-    /// For the times of the retained values that the destinations have.
+    /// For the times of the retained messages that the destinations have.
     pub fn retained_topics(self) -> u64 {
         self.share(4).min(self.cache_limit / 100)
     }

@@ -66,7 +66,7 @@ impl Receipt {
 
     /// See [`Acknowledge::leave`].
     pub fn leave(mut self) {
-        // `Drop` leaves a ticket.
+        // A ticket needs no call here: `Drop` leaves its message with the source.
         if let Some(ReceiptKind::Own(own)) = self.0.take_if(|it| matches!(it, ReceiptKind::Own(_)))
         {
             own.leave();

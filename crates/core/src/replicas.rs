@@ -10,7 +10,8 @@ pub trait Replicas: Send + Sync + fmt::Debug {
     /// The name of this replica: `bridge.instance_id`.
     fn instance(&self) -> &str;
 
-    /// Shows the JSON text `shown` to the others, and returns what they show.
+    /// Publishes this replica's status, the JSON text `shown`, and returns the statuses of the
+    /// other replicas.
     fn exchange_state<'a>(
         &'a self,
         shown: &'a str,

@@ -1,37 +1,37 @@
-//! Retained values that a source sends because the bridge has subscribed: replays.
+//! Retained messages that a source sends because the bridge has subscribed: replays.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::{BindingKey, QoS, TopicFilter};
 
-/// Marks a [`Delivery`](crate::Delivery) that is no new message, but a value that the source has
-/// retained.
+/// Marks a [`Delivery`](crate::Delivery) that is not new: the broker has sent it from its retained
+/// messages.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RetainedReplay {
-    /// The bindings for which the value was requested; the list may be empty. `None` stands for
-    /// the bindings of every route that does not skip replays.
+    /// The bindings for which the retained message was requested; the list may be empty. `None`
+    /// stands for the bindings of every route that does not skip replays.
     pub bindings: Option<Arc<[BindingKey]>>,
-    /// The QoS to forward the value with. The source may have sent it with a lower one.
+    /// The QoS to forward the retained message with. The source may have sent it with a lower one.
     pub qos: QoS,
 }
 
-/// Asks a source to send its retained values again.
+/// Asks a source to send its retained messages again.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RetainedRequest {
     /// The topic filters of the routes.
     pub filters: Vec<TopicFilter>,
-    /// The bindings that get the values.
+    /// The bindings that get the retained messages.
     pub bindings: Arc<[BindingKey]>,
-    /// A filter is left out if the source has begun to send its values to all bindings at this
-    /// time of the monotonic clock or later.
+    /// A filter is left out if the source has begun to send its retained messages to all bindings
+    /// at this time of the monotonic clock or later.
     pub unless_sent_since: Option<Duration>,
 }
 
-/// Why a source has not sent all its retained values.
+/// Why a source has not sent all its retained messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum RetainedError {
-    /// The protocol of the source has no retained values.
+    /// The protocol of the source has no retained messages.
     #[error("its source is not an MQTT broker, and so has no retained values")]
     Unsupported,
     /// MQTT 5 §4.8.2.
@@ -45,27 +45,27 @@ pub enum RetainedError {
     /// The broker has granted none of the filters.
     #[error("the source broker refuses its subscriptions; see `mqtt-bridge status`")]
     Refused,
-    /// The connection has ended before the last value.
+    /// The connection has ended before the last retained message.
     #[error("the connection to its source ended before all values had arrived; try again")]
     Interrupted,
-    /// The values have arrived, but without the mark of a [`RetainedReplay`].
+    /// The retained messages have arrived, but without the mark of a [`RetainedReplay`].
     #[error(
         "its source has sent {values} values that look like live messages, so steps that drop \
          repeats have dropped them; use `protocol: 5` and allow the filters that fetch values, or \
          restart the bridge, which clears the state of the steps, and try again"
     )]
     Unrecognised {
-        /// How many values arrived.
+        /// How many retained messages arrived.
         values: u64,
     },
-    /// The broker or the bridge had no room for all values.
+    /// The broker or the bridge had no room for all retained messages.
     #[error(
         "only {values} values arrived, and the bridge or the broker had no room for the others; \
          wait until the bindings have caught up, or raise the broker's queue limit (in Mosquitto: \
          max_queued_messages) above the number of retained values, and try again"
     )]
     Incomplete {
-        /// How many values arrived.
+        /// How many retained messages arrived.
         values: u64,
     },
 }

@@ -4,9 +4,10 @@ const SHORTEST_SECRET: usize = 8;
 /// How often a text may have been escaped: for example a URL in JSON, in the JSON of a gateway.
 const LAYERS: usize = 3;
 
-/// Replaces each secret, also if it is escaped for JSON, HTML or a URL. The escapes of the text are
+/// Replaces each secret, even if it is escaped for JSON, HTML or a URL. The escapes of the text are
 /// resolved only if they hide a secret. If the text was cut and ends with `…`, the beginning of a
-/// secret is replaced there too. Texts of fewer than 8 bytes, such as the path `/v1`, are no secrets.
+/// secret is replaced there too. Texts of fewer than 8 bytes, such as the path `/v1`, are no
+/// secrets.
 pub fn mask<'a>(text: &str, secrets: impl Iterator<Item = &'a str>) -> String {
     let secrets = secrets.flat_map(|secret| [secret.to_owned(), unescape(secret)]);
     let mut secrets: Vec<_> = secrets

@@ -89,8 +89,8 @@ pub trait Sink: Send + Sync + fmt::Debug {
         None
     }
 
-    /// How long the bytes that have to pass before the next answer would need on a narrow line. Until
-    /// then, a missing answer does not show that the destination hangs.
+    /// How long a slow network would need for the bytes that must be transferred before the next
+    /// answer. Until then, a missing answer does not show that the destination hangs.
     fn transfer_time(&self) -> Duration {
         Duration::ZERO
     }
@@ -100,9 +100,9 @@ pub trait Sink: Send + Sync + fmt::Debug {
         ReconnectOutcome::NotWaiting
     }
 
-    /// Set once a destination that retains values seems to have lost its state: it may lack what was
-    /// published before this time of the monotonic clock. The value changes with each such loss,
-    /// before the link is up again.
+    /// Set once a destination that retains messages seems to have lost its state: it may lack what
+    /// was published before this time of the monotonic clock. The value changes with each such
+    /// loss, before the link is up again.
     fn state_lost(&self) -> Option<Duration> {
         None
     }
@@ -331,7 +331,8 @@ pub enum Answer {
 }
 
 impl Answer {
-    /// Whether a destination without MQTT reason codes never gets the message again.
+    /// Whether this answer is final, so that the message is not sent again. Only for destinations
+    /// without MQTT reason codes.
     pub const fn is_final(&self) -> bool {
         matches!(
             self,

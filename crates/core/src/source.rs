@@ -86,7 +86,7 @@ pub trait Source: Send + Sync + fmt::Debug {
         &()
     }
 
-    /// The retained values, for a source that has them.
+    /// The retained messages, for a source that has them.
     fn retained(&self) -> &dyn RetainedSource {
         &()
     }
@@ -132,7 +132,7 @@ impl SourceConnection for () {}
 /// A [`Source`] whose server keeps the latest message of each topic. The defaults are for a server that
 /// does not.
 pub trait RetainedSource: Send + Sync {
-    /// Asks for the retained values again. They arrive through [`Source::next`], each marked as a
+    /// Asks for the retained messages again. They arrive through [`Source::next`], each marked as a
     /// [`RetainedReplay`] for the bindings of the request. Completes with their number when they
     /// have arrived. Dropping the future does not end the fetch.
     fn fetch_retained(
@@ -143,7 +143,7 @@ pub trait RetainedSource: Send + Sync {
         Box::pin(async { Err(RetainedError::Unsupported) })
     }
 
-    /// The filters whose retained values have arrived without the mark of a [`RetainedReplay`].
+    /// The filters whose retained messages have arrived without the mark of a [`RetainedReplay`].
     fn unrecognised_replays(&self) -> Vec<TopicFilter> {
         Vec::new()
     }
@@ -255,7 +255,7 @@ pub struct Delivery {
     pub received: Timestamp,
     /// The source has marked the message as sent before (the DUP flag).
     pub redelivered: bool,
-    /// Set if the message is known to be a retained value that a subscription has caused.
+    /// Set if the broker is known to have sent this retained message because the bridge subscribed.
     pub replay: Option<RetainedReplay>,
     /// Acknowledges the message.
     pub acknowledge: Receipt,

@@ -28,8 +28,8 @@ pub fn work_budget(payload_bytes: usize) -> u64 {
 /// Filters or changes messages.
 ///
 /// A step only decides. The bridge counts, keeps the [state](StepState), and makes a dead letter of
-/// the original message if a step fails or panics. A step never sees the empty message that clears a
-/// retained value.
+/// the original message if a step fails or panics. A step never sees the empty message that clears
+/// a retained message.
 ///
 /// Promises of an implementation:
 /// - It does no I/O, and returns within milliseconds for any payload: all routes may share a thread.
@@ -57,8 +57,8 @@ pub trait Step: Send + Sync + fmt::Debug {
         false
     }
 
-    /// Tells its durable state from that of other steps of its kind in one list. If this text changes, the
-    /// step begins with an empty state.
+    /// Distinguishes its durable state from that of other steps of its kind in one list. If this
+    /// text changes, the step begins with an empty state.
     fn state_name(&self) -> &str {
         Default::default()
     }
@@ -77,8 +77,8 @@ pub trait Step: Send + Sync + fmt::Debug {
         Ok(())
     }
 
-    /// The step gets no more messages, because its route or binding is retired. It emits what `key` still
-    /// owes. The key is deleted afterwards.
+    /// The step gets no more messages, because its route or binding is retired. It emits the
+    /// pending results of `key`. The key is deleted afterwards.
     ///
     /// # Errors
     /// The error is logged.
@@ -104,8 +104,8 @@ pub trait Step: Send + Sync + fmt::Debug {
 pub enum Durability {
     /// Nothing.
     Volatile,
-    /// State for results, such as sums. The step sends results in place of its
-    /// messages, so it also drops the clearing of a retained value.
+    /// State for results, such as sums. The step sends results in place of its messages, so it also
+    /// drops the clearing of a retained message.
     Results,
     /// State for reading later messages, such as their names and types. Its changes are kept also if the
     /// step fails on the message, because that message may have shown that the state is out of date.
@@ -121,7 +121,8 @@ pub enum StepArrivalKind {
     Repeated,
     /// Its source cannot tell whether it is new. Most such messages are.
     Unmarked,
-    /// It is a retained value that a subscription has caused, and may be of any age.
+    /// It is a retained message that the broker has sent because the bridge subscribed. It may be
+    /// of any age.
     Replayed,
     /// An operator has redriven or injected it, for one binding. It is out of order, so its changes of
     /// the [`DurableState`] and its emitted results are discarded.
@@ -245,7 +246,7 @@ pub struct ResultBasis {
     pub lateness: Duration,
     /// Names its window in all revisions: the id of its first result.
     pub window: MessageId,
-    /// The earlier windows with whose last readings its fields begin.
+    /// The earlier windows whose last readings are the start values of this result.
     pub previous: BTreeSet<MessageId>,
 }
 
@@ -418,7 +419,7 @@ impl InvalidStep {
 // === impl StepId ===
 
 impl StepId {
-    /// An id keeps so many bytes of the name of a kind of step.
+    /// An id keeps this many bytes of the name of a kind of step.
     pub(crate) const MAX_KIND_BYTES: usize = 20;
 
     /// The step at `position` in the list of a route or a binding; the first one has position 1.

@@ -86,7 +86,7 @@ pub trait DeliveryStore: Send + Sync + fmt::Debug {
     /// Completes when all earlier calls are durable, including [`DeliveryStore::settle`].
     fn flush(&self) -> StoreFuture<()>;
 
-    /// The times of the retained values, for a store that remembers them.
+    /// The times of the retained messages, for a store that remembers them.
     fn retained_times(&self) -> &dyn RetainedTimes {
         &()
     }
@@ -102,12 +102,12 @@ pub trait DeliveryStore: Send + Sync + fmt::Debug {
     }
 }
 
-/// Remembers when the retained value of each topic was received, so that no older message replaces it.
-/// The defaults remember nothing.
+/// Remembers when the retained message of each topic was received, so that no older message
+/// replaces it. The defaults remember nothing.
 pub trait RetainedTimes: Send + Sync {
     /// The destination of `binding` has retained the message that was received at `received`, under
-    /// `topic`. The store remembers this, so that neither a redrive nor another replica replaces the
-    /// value with an older one (I08). The source may be acknowledged when the result completes;
+    /// `topic`. The store remembers this, so that neither a redrive nor another replica replaces it
+    /// with an older message (I08). The source may be acknowledged when the result completes;
     /// `None` means at once.
     fn retained(
         &self,
@@ -125,8 +125,9 @@ pub trait RetainedTimes: Send + Sync {
         false
     }
 
-    /// Asks the database whether the topic has a newer value, after [`RetainedTimes::has_newer`] has said no.
-    /// Returns `None` if that answer is certain, because the store has forgotten no newer value.
+    /// Asks the database whether the topic has a newer retained message, after
+    /// [`RetainedTimes::has_newer`] has said no. Returns `None` if that answer is certain, because
+    /// the store has forgotten no newer retained message.
     fn look_up_newer(
         &self,
         _binding: &BindingKey,
@@ -156,7 +157,8 @@ pub trait QueueOwnership: Send + Sync {
 
 impl QueueOwnership for () {}
 
-/// How a [`DeliveryStore`] spares memory and flash. The defaults are for a store that needs no help.
+/// How a [`DeliveryStore`] limits its use of memory and the wear of flash storage. The defaults are
+/// for a store that needs no help.
 pub trait StoreResources: Send + Sync {
     /// How many entries of all bindings the store keeps in an index in memory. The bindings keep them
     /// below [`MemoryBudget::index_entries`](crate::MemoryBudget::index_entries). Cheap.
@@ -213,7 +215,7 @@ pub trait Store: DeliveryStore {
 
     /// Removes the messages that no binding has any more from the files or tables of the store. A
     /// settle or a delete alone may leave the payload readable there. This covers each message that
-    /// had left before the last [`DeliveryStore::flush`]. It changes no entry, also if it fails or
+    /// had left before the last [`DeliveryStore::flush`]. It changes no entry, even if it fails or
     /// the process is killed. The result names, in words, the places that may still have copies.
     fn scrub(&self) -> StoreFuture<Vec<String>> {
         let remains = "the files of the store, which cannot remove deleted messages from them";
@@ -582,7 +584,7 @@ impl AddAssign for StoreUsage {
         let oldest = self.oldest.into_iter().chain(other.oldest);
         self.oldest = oldest.min();
         self.first = self.first.into_iter().chain(other.first).min();
-        // New messages get the first name of a binding.
+        // A binding may have several queues. New messages go to the first, so only its room counts.
         self.room = self.room.or(other.room);
     }
 }

@@ -440,7 +440,8 @@ impl RetainedTimes for Journal {
     }
 
     fn has_newer(&self, binding: &BindingKey, topic: &Topic, message: &StoredMessage) -> bool {
-        // All other messages are in the order of their arrival, even if the clock was set back.
+        // Only a redriven or resent message can be out of order. Other messages are not compared by
+        // time, because the clock may have been set back.
         message.cause.is_some() && {
             let state = self.shared.lock();
             state.retained.has_newer(binding, topic, message.received)

@@ -24,7 +24,7 @@ pub struct JournalOptions {
     pub reserve_bytes: u64,
     /// Up to this many unneeded bytes are accepted before anything is copied to free them.
     pub slack_bytes: u64,
-    /// Whether the time of each retained value is kept also while the journal has no messages. A
+    /// Whether the time of each retained message is kept also while the journal has no messages. A
     /// resend from the archive needs these times (I08).
     pub keeps_retained_times: bool,
 }

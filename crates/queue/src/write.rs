@@ -139,7 +139,7 @@ impl JournalWriter {
             self.complete_batch(batch, appended);
         }
         let (closing, settles_due) = self.take_requests();
-        // This comes before the settles of the same messages.
+        // Write the times of retained messages before the settles of the same messages.
         self.retained.update(&self.shared, now, closing);
         let stages = self.pipeline.lock();
         let (idle, broken) = (stages.is_idle(), stages.is_broken());

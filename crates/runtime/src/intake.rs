@@ -43,7 +43,8 @@ use crate::topology::Topology;
 /// The memory for the unsettled messages of one session has this many parts. Their size changes with
 /// the number of sessions.
 pub(crate) const UNSETTLED_PARTS: u32 = 64 * 1024;
-/// The smallest message counts as so many parts, so that the number of messages is limited as well.
+/// The smallest message counts as this many parts, so that the number of messages is limited as
+/// well.
 const MIN_MESSAGE_PARTS: u32 = 16;
 
 /// The most that is taken from a source at once. A message counts once for each of its bindings.
@@ -174,8 +175,8 @@ struct IntakeState {
     /// `now` and `source_window` are read again whenever the intake may have waited.
     now: ClockReading,
     source_window: SourceWindow,
-    /// The most bindings that a message has had, and at least 1. Those of the next message are known
-    /// only with the routes.
+    /// The highest number of bindings that a message has had so far, and at least 1. It serves as
+    /// an estimate, because memory is reserved before the message is routed.
     fan_out: usize,
 }
 
@@ -291,8 +292,10 @@ impl Intake {
             ..IntakeState::default()
         };
         loop {
-            // 1. Wait for the memory and the time that the steps of the last message have used. A stop
-            // finishes a bundle if there is memory, or its first messages would come again.
+            // 1. Reserve the extra memory that the steps of the last message have used, and yield
+            //    if they took long. During a stop, an open bundle is still finished if there is
+            //    memory. Otherwise the source would redeliver the bundle, and its first messages
+            //    would be sent twice.
             if state.debt.is_due() {
                 if taken.bundle.is_some() && state.debt.fits(&self.unsettled) {
                     unless(stop.deadline_passed.cancelled(), self.pay(&mut state.debt)).await?;
@@ -329,8 +332,9 @@ impl Intake {
             let routes = self.loaded_routes(stopped.as_mut()).await?;
             self.route(&routes, delivery, share, &mut taken.bundle, &mut state);
 
-            // 5. Take what else is ready. A run is given to the bindings without any wait, so no stop
-            // and no left message can come in between. Steps and bundles may have to wait.
+            // 5. Take the other messages that are ready. They go to the bindings without any wait,
+            //    so the intake cannot be stopped, and no message can be left with the source, in
+            //    between. This is skipped for steps and bundles, which may have to wait.
             if begins_run && !routes.has_steps && !routes.unpacks {
                 let limit = self.run_limit(state.fan_out);
                 self.source.take_ready(&mut taken.run, limit);
@@ -373,7 +377,8 @@ impl Intake {
         let plain;
         if bundle.is_some() {
             routes.keep_unpacking(topic, &mut bindings);
-            // No connection limits the rate of these records in the trail (I30).
+            // Each dropped message adds a record to the trail. Those of a bundle are not slowed by
+            // the network, so the intake has to wait for the trail (I30).
             state.debt.has_dropped |= bindings.is_empty();
             plain = Some(delivery);
         } else {
@@ -505,7 +510,8 @@ impl Intake {
         if delivery.redelivered {
             self.metrics.redelivered.inc();
         }
-        // The share was taken for the most bindings that a message has had.
+        // The memory was reserved for the highest number of bindings so far. Give back the part
+        // that this message does not need.
         let needed = self.parts_for(&delivery.message, bindings.len()) as usize;
         let surplus = share.num_permits().saturating_sub(needed);
         if surplus > 0 {

@@ -16,9 +16,11 @@ use crate::steps::StepMemory;
 
 /// The memory that a binding needs for a message, in addition to the size of the message.
 pub(crate) const ENTRY_OVERHEAD: u64 = 1_024;
-/// The size of a message is known only after it is read, so each read may exceed the budget by one.
+/// The most concurrent reads from the store. The size of a message is known only after the read, so
+/// each read may exceed the budget by one message.
 const MAX_READS: usize = 3;
-/// The bytes of all overdrafts together, and the most that one of them counts.
+/// The limit for all overdrafts together, and the most that a single overdraft counts toward it, in
+/// bytes.
 const ALL_OVERDRAFTS: usize = 12 << 20;
 const LARGEST_OVERDRAFT: u32 = 4 << 20;
 /// The most bytes that one source may have in reserve.
@@ -61,7 +63,7 @@ pub(crate) struct MemoryPool {
 pub(crate) struct SessionMemory {
     /// The bytes that they have borrowed for messages.
     pub(crate) borrowed: Arc<AtomicU64>,
-    /// They take turns with the overdraft.
+    /// Only one binding of the session has an overdraft at a time.
     turn: Arc<Semaphore>,
 }
 
@@ -89,7 +91,7 @@ pub struct IndexLimits {
     pub shared: u64,
     /// A binding may always have this many queued and deferred messages.
     pub guaranteed: u64,
-    /// The same two for dead letters.
+    /// Like `shared` and `guaranteed`, for dead letters.
     shared_dead_letters: u64,
     guaranteed_dead_letters: u64,
 }
@@ -139,8 +141,8 @@ impl RuntimeMemory {
         IndexLimits::new(self.budget, self.bindings.load(Ordering::Relaxed))
     }
 
-    /// Waits for an overdraft of `bytes`. Each session has one at a time, so a destination that hangs
-    /// leaves the others theirs.
+    /// Waits for an overdraft of `bytes`. Each session has one at a time, so a destination that
+    /// hangs cannot use up the overdrafts of other sessions.
     pub(crate) fn overdraft(
         &self,
         session: &SessionMemory,
@@ -258,8 +260,8 @@ impl Overdraft {
         self.bytes.num_permits() as u64
     }
 
-    /// The message stays in memory, but not because of its destination. So another binding of the
-    /// session may take an overdraft.
+    /// Lets another binding of the session take an overdraft. This one keeps its memory, but its
+    /// message no longer waits for the destination.
     pub(crate) fn end_turn(&mut self) {
         self.turn = None;
     }
@@ -268,9 +270,10 @@ impl Overdraft {
 // === impl IndexLimits ===
 
 impl IndexLimits {
-    /// The limits for each of so many `bindings`.
+    /// The limits of each binding, if there are `bindings` of them.
     pub fn new(budget: MemoryBudget, bindings: u64) -> Self {
-        // At worst, dead letters take 41 parts, and then every binding uses both of its guarantees.
+        // The index has 48 parts. In the worst case, dead letters take 41, and then all bindings
+        // use their guarantees: 5 parts for queues and 2 for dead letters.
         let (part, bindings) = (budget.index_entries() / 48, bindings.max(1));
         Self {
             shared: 36 * part,
@@ -307,8 +310,9 @@ impl IndexLimits {
             (self.shared.saturating_sub(total)).max(self.guaranteed.saturating_sub(waiting));
         let own = (self.guaranteed_dead_letters).saturating_sub(usage.dead_letters.entries);
         let dead_letters = own.max(self.shared_dead_letters.saturating_sub(total));
-        // A stored message keeps its entry when it becomes a dead letter. Within the guarantee, a new
-        // message would take its place.
+        // A stored message needs no new index entry to become a dead letter, so waiting messages
+        // add to the room. Those within the guarantee do not: new messages would replace them in
+        // the queue, and the index would grow.
         (
             queue,
             dead_letters + waiting.saturating_sub(self.guaranteed),

@@ -425,7 +425,8 @@ impl StatusReader {
             .retain(|key| !topology.bindings.contains_key(key));
         // A queue that has become empty keeps its metrics, because they count what was purged.
         let unbound = memory.unbound.iter().map(|key| {
-            // The store answers for a former name with the messages of the present one.
+            // For the former name of a renamed queue, the store returns the usage of that queue.
+            // Report zero, or the messages would be counted under both names.
             let is_own = self.store.name_of(&self.store.queue_key(key)) == *key;
             let usage = is_own.then(|| self.store.usage(key));
             (key, usage.unwrap_or_default())
@@ -440,7 +441,8 @@ impl StatusReader {
         }
     }
 
-    /// Lets the metrics show a queue without a binding, also if it is empty when they are read next.
+    /// Lets the metrics show a queue without a binding, even if it is empty when they are read
+    /// next.
     pub fn show_unbound(&self, key: &BindingKey) {
         self.memory().unbound.insert(key.clone());
     }

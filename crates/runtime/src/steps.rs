@@ -370,7 +370,9 @@ impl RouteSteps {
         result: Emission,
         (session, topic, now): (&Name, &Topic, Timestamp),
     ) -> EmittedResult {
-        // A reading may have waited while a timer ran. Its correction must not look older than that result.
+        // The times of results must not decrease. A reading may have been received before a timer
+        // emitted a result, but be processed after it. Its correction must not look older than that
+        // result.
         let latest = state
             .latest_result
             .fetch_max(now.as_millis(), Ordering::Relaxed);
@@ -408,8 +410,9 @@ impl<'a> StepPass<'a> {
 
     /// Runs the steps of one binding. The steps of its route run only for the first of its bindings.
     ///
-    /// `uses_state` is false for a message that is not simply the next one for all bindings of the
-    /// route. The steps take it for new, and also the next message of its key.
+    /// `uses_state` is false for a message that is out of order, or that does not go to all
+    /// bindings of the route. The steps then treat this message as new, and also the next message
+    /// of its key.
     pub(crate) fn run(&mut self, steps: &BindingSteps, uses_state: bool) -> StepRun {
         let (route, stored) = (&*steps.route, self.stored);
         let Some(binding) = route.spec.bindings.get(steps.index) else {
@@ -483,7 +486,8 @@ impl<'a> StepPass<'a> {
                 .zip(own.clone().find(|step| step.index == index));
             let is_lookup = spec.step.durability() == Durability::Lookup;
             self.state.transaction = durable.map(|(state, step)| {
-                // A time of arrival is another one in a redelivery.
+                // Prefer the reading's own time for the digest, because a redelivery has a
+                // different time of arrival.
                 let (mut times, arrival) = (
                     run.payloads.iter().filter_map(|it| it.time),
                     self.stored.received.into(),
@@ -523,7 +527,8 @@ impl<'a> StepPass<'a> {
     fn commit(&mut self, route: &RouteSteps, state: &Arc<RouteState>, step: &DurableStep) {
         let committed = self.state.transaction.take().map(StateTransaction::commit);
         let ((is_changed, results), stored) = (committed.unwrap_or_default(), self.stored);
-        // A repeat may change nothing only because its first copy has, which may not be written yet.
+        // A redelivery waits for the write of the state even if it changes nothing. The changes of
+        // its first delivery may not be on disk yet.
         if (is_changed || self.arrival != StepArrivalKind::First)
             && !self.changed.iter().any(|known| Arc::ptr_eq(known, state))
         {
@@ -537,8 +542,10 @@ impl<'a> StepPass<'a> {
         );
     }
 
-    /// The result for a message that clears a retained value. The steps forget the earlier messages of
-    /// its topic. It passes them, unless the destination cannot have that value.
+    /// Handles an empty retained message, which deletes the retained message of its topic; returns
+    /// `None` for other messages. The steps forget the earlier messages of the topic. The message
+    /// skips the steps. It is dropped if the binding never retains, or if a step sends results in
+    /// place of messages.
     fn clear(&self, route: &RouteSteps, binding: &BindingSpec) -> Option<StepRun> {
         let message = &self.stored.message;
         (message.payload.is_empty() && (message.retain || binding.retain.apply(message)))
@@ -564,7 +571,7 @@ impl<'a> StepPass<'a> {
 fn digest(stored: &StoredMessage, time: Option<EventTime>) -> u64 {
     let mut hasher = blake3::Hasher::new();
     hasher.update(&time.unwrap_or_default().as_nanos().to_le_bytes());
-    // No topic has a NUL.
+    // NUL separates topic and payload, because no topic contains it.
     hasher.update(stored.message.topic.as_str().as_bytes());
     let digest = hasher
         .update(&[0])

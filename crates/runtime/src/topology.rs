@@ -29,7 +29,7 @@ pub struct Topology {
     /// The routes that have durable steps, with their state.
     pub(crate) states: Vec<(RouteSpec, Arc<RouteState>)>,
     pub(crate) retirement: Arc<RetirementProgress>,
-    /// The retained values that routes with `moved_from` have got from their new sessions.
+    /// The retained messages that routes with `moved_from` have got from their new sessions.
     pub(crate) moved_values: Arc<NewestValues>,
     pub(crate) unrouted: Arc<UnroutedMessages>,
 }
@@ -42,7 +42,7 @@ pub enum DrainStage {
     Subscribed,
     /// It unsubscribes, and delivers its backlog.
     Draining,
-    /// The new sessions fetch the retained values.
+    /// The new sessions fetch the retained messages.
     Fetching,
     /// The session is empty, and the record of client ids does not say so yet.
     Recording,
@@ -58,7 +58,7 @@ pub enum DrainStage {
 #[derive(Debug, Default)]
 pub(crate) struct RetirementProgress {
     pub(crate) stages: Mutex<BTreeMap<Name, DrainStage>>,
-    /// The queues of the retired bindings after which the retained values have been fetched.
+    /// The queues of the retired bindings after which the retained messages have been fetched.
     pub(crate) fetched: Mutex<BTreeSet<BindingKey>>,
 }
 

@@ -430,7 +430,8 @@ impl SourceConnection for MqttReader {
         Box::pin(async {
             let line = &self.shared.acks.line;
             let count = line.ping();
-            // At the end of a connection nothing is in transit, and the next one counts from 0.
+            // The wait also ends if the connection is lost. Then nothing is unconfirmed, and the
+            // next connection counts its pings from 0.
             line.until(|client| {
                 client.is_confirmed() || !client.pings().contains(&count.saturating_sub(1))
             })
@@ -719,8 +720,8 @@ impl SessionRole for ReaderRole<'_> {
         DeliveryHandler::new(Arc::clone(&self.shared), self.writer.receive())
     }
 
-    /// Also completes when the session winds down and does not publish: the messages that the broker
-    /// had for the old connection are lost with it.
+    /// Also completes when the session is draining and does not publish: the messages that the
+    /// broker had for the old connection are lost with it.
     async fn finished(&self, cancel: &CancellationToken) {
         let drained = async {
             self.shared.draining.cancelled().await;

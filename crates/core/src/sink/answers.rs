@@ -86,7 +86,7 @@ impl Answers {
         self.spare.drain(..).map(|it| (it.tag, it.result))
     }
 
-    /// Frees the room that a burst has left, if that is more than `capacity` answers.
+    /// Frees the unused capacity after a burst, if more than `capacity` answers are allocated.
     pub fn shrink_to(&mut self, capacity: usize) {
         self.spare.shrink_to(capacity);
         lock(&self.shared).ready.shrink_to(capacity);

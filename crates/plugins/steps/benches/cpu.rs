@@ -58,7 +58,8 @@ fn main() -> BenchResult<()> {
         }
         Ok(())
     };
-    // The three take turns, so that a change in the load of the machine meets all of them.
+    // The three measurements take turns, so that a change in the load of the machine affects all of
+    // them equally.
     let mut rounds = [Vec::new(), Vec::new(), Vec::new()];
     for _ in 0..ROUNDS {
         let [serde, one, two] = &mut rounds;

@@ -42,7 +42,7 @@ use crate::{guard, json};
 
 /// The default of `lateness` is at most this.
 const USUAL_LATENESS: Duration = Duration::from_secs(15 * 60);
-/// `lateness` spans at most this many windows. Each reading rewrites all that its key has.
+/// `lateness` spans at most this many windows. Each reading rewrites all windows of its key.
 const MAX_LATE_WINDOWS: u32 = 100;
 const RESEND: &str = "to compute its window again from the archive, correct the step, reload, and run `mqtt-bridge resend ID` with the id of this dead letter";
 /// A number has at most this many digits before its point, and as many count behind it.
@@ -269,9 +269,10 @@ impl Step for Aggregate {
     ) -> Result<StepOutput, StepError> {
         let state = state.durable()?;
         let may_be_counted = match input.arrival {
-            // A retained value is the copy of an earlier reading.
+            // When the bridge subscribes, the broker sends its retained messages again. They are
+            // old readings, so they are ignored.
             StepArrivalKind::Replayed => return Ok(StepOutput::Drop),
-            // It reaches only one binding, and the window may be that of several.
+            // A redrive may affect only one binding, but several bindings may share this window.
             StepArrivalKind::Redriven => {
                 return Err(StepError::new(format_args!(
                     "a redriven reading cannot be added to its window; {RESEND}"
@@ -307,7 +308,8 @@ impl Step for Aggregate {
         };
         let is_due = |window: &TimeWindow| window.was_sent() || window.end <= time;
         series.send(&key, self, state, is_due)?;
-        // A clock that is ahead must not make the right readings late.
+        // Limit the time to the arrival. Otherwise one reading from a clock that is ahead would
+        // make correct readings count as late.
         let newest = within.min(input.received.into());
         series.advance(newest.before(self.lateness), input.has_own_time())?;
         self.save(&key, &series, state)?;

@@ -30,8 +30,9 @@ use crate::{guard, json};
 /// The first byte of a key of the state.
 const CONDITION: u8 = b'c';
 const SILENCE: u8 = b's';
-/// A redelivery without a time of its own may be older than the reading that has raised the alarm, which then
-/// follows it. So it clears the alarm only when the source has been read up to this time after it.
+/// A redelivered reading without its own time may be older than the reading that raised the alarm.
+/// That reading is then redelivered soon after it. So such a redelivery clears the alarm only after
+/// this delay.
 const REDELIVERY_DELAY: Duration = Duration::from_secs(1);
 /// The state of a condition begins with this byte and 0. That of version 0.1.0 began with a varint, which never
 /// has these two.
@@ -73,7 +74,8 @@ pub struct Alarm {
     clear: Option<Program>,
     delay: Duration,
     silent_after: Option<Duration>,
-    /// Has `key` too. With another one, all known keys would fall silent.
+    /// Includes the setting `key`, so that changing it starts an empty state. Otherwise the old
+    /// keys would get no more readings and would all be reported as silent.
     state_name: String,
 }
 
@@ -135,7 +137,8 @@ impl Alarm {
         state: &mut dyn DurableState,
     ) -> Result<Option<MessageId>, StepError> {
         let known = state.load(&key.0);
-        // The broker also has a retained value of a device that is gone.
+        // A replayed retained message does not show that the device is alive: the broker keeps it
+        // after the device is gone.
         if known.is_some() && input.arrival == StepArrivalKind::Replayed {
             return Ok(None);
         }
@@ -174,7 +177,9 @@ impl Alarm {
             StepArrivalKind::First | StepArrivalKind::Unmarked
         );
         let is_in_doubt = !is_new && !input.has_own_time();
-        // A new reading shows that the redelivery has ended, or, in a backlog, that the time of `for` is over.
+        // Apply a pending change first. A pending all-clear is due when a new reading shows that
+        // the redelivery has ended. A pending alarm is due when the reading's own time shows that
+        // `for` has passed, as in a backlog.
         let due_until = if alarm.is_raised() {
             (!is_in_doubt).then_some(EventTime::from_nanos(u64::MAX))
         } else {
@@ -189,7 +194,7 @@ impl Alarm {
             } else {
                 Duration::ZERO
             };
-            // Between the two limits, an all-clear that waits for its delay stays as it is.
+            // If neither `raise` nor `clear` is true, a pending all-clear stays pending.
             let was_cleared = alarm.pending.is_some();
             (
                 !raises && (clears.transpose()?.unwrap_or(true) || was_cleared),
@@ -230,7 +235,8 @@ impl Step for Alarm {
         let key = |cause| AlarmKey([&[cause], &key[..]].concat());
         let is_known =
             input.arrival != StepArrivalKind::First && input.has_own_time() && state.has_seen();
-        // Without a mark, it may be a new reading of a device whose clock stands still.
+        // Drop a known reading, unless its source does not mark redeliveries. Then it may be a new
+        // reading of a device whose clock has stopped, and still shows that the device is alive.
         if is_known && input.arrival != StepArrivalKind::Unmarked {
             return Ok(StepOutput::Drop);
         }

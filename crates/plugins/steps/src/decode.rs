@@ -229,7 +229,7 @@ impl ProtobufType {
 
 impl SparkplugRebirth {
     /// # Errors
-    /// None; the registry needs this form.
+    /// Never fails. The registry requires a constructor that returns a `Result`.
     pub const fn new(settings: RebirthSettings) -> Result<Self, InvalidStep> {
         Ok(Self(settings))
     }

@@ -32,7 +32,7 @@ const SHALLOW_STACK: usize = if cfg!(debug_assertions) {
 };
 
 thread_local! {
-    // The operators of a value have no argument that could carry these.
+    // These are thread-local, because jaq's operators have no argument through which to pass them.
     static FUEL_LEFT: Cell<u64> = const { Cell::new(0) };
     static STACK_START: Cell<usize> = const { Cell::new(0) };
     static PAYLOAD: RefCell<Option<Payload>> = const { RefCell::new(None) };

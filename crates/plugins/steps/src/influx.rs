@@ -184,7 +184,8 @@ impl InfluxLine {
         if input.is_revision {
             return Ok(time);
         }
-        // Readings without a time of their own may be equal.
+        // Repeats are recognised only for readings with their own time. Without one, two separate
+        // readings can be equal.
         let digest = input.has_own_time().then(|| {
             let mut hasher = blake3::Hasher::new();
             let digest = hasher
@@ -211,7 +212,8 @@ impl InfluxLine {
             }
             _ => (time, 0, &[][..]),
         };
-        // A new reading that returns to an earlier value is no repeat.
+        // A new reading is a repeat only if it equals the latest one. If it equals an earlier one,
+        // the value has changed back.
         let is_last = |at: &usize| *at as u64 + 1 == count;
         let equal = digests.iter().rposition(|it| Some(*it) == digest);
         if let Some(at) = equal.filter(|at| input.arrival != StepArrivalKind::First || is_last(at))

@@ -1,4 +1,4 @@
-//! jq expressions, run by jaq on values that pay for each operation.
+//! jq expressions. jaq runs them on a value type that charges fuel for each operation.
 
 mod builtins;
 mod conditions;

@@ -1,4 +1,4 @@
-//! Reads and writes JSON, and pays for it.
+//! Reads and writes JSON, and charges fuel for that work.
 //!
 //! The reader and the writer of jaq have no limits, and know more than JSON: comments, `NaN`, `{1:1}`.
 

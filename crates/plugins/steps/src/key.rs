@@ -149,7 +149,7 @@ impl ValueFingerprint {
                 match (float, &mut self.numbers) {
                     (Some(float), Some(numbers)) => numbers.push(float),
                     (Some(float), None) => {
-                        // The sum makes 0 of -0.
+                        // Adding 0.0 turns -0.0 into 0.0.
                         self.shape.push(b'#');
                         self.shape.extend((float + 0.0).to_le_bytes());
                     }

@@ -195,8 +195,9 @@ impl OwnTime {
     }
 }
 
-/// Of an hour that the clocks show twice, this takes the one that keeps the time of the device rising. `history`
-/// has the times of its last two readings, the latest one first, and then the arrival of the latest one.
+/// When summer time ends, a local time has two meanings. This chooses the one that keeps the times
+/// of the device rising. `history` has the times of its last two readings, the latest one first,
+/// and then the arrival of the latest one.
 fn choose([earlier, later]: [i128; 2], arrival: i128, history: Option<[i128; 3]>) -> i128 {
     let (shift, is_possible) = (
         later - earlier,
@@ -205,17 +206,19 @@ fn choose([earlier, later]: [i128; 2], arrival: i128, history: Option<[i128; 3]>
     let is_live = |time: i128, arrival: i128| (time - arrival).abs() <= LIVE_NANOS;
     let is_later = match history {
         Some([last, _, arrived]) if is_live(last, arrived) && is_live(later, arrival) => true,
-        // A device that reports once an hour says the same time twice.
+        // A device that reports once an hour sends the same local time twice.
         Some([last, before, _]) if (last - earlier).abs() <= JITTER_NANOS => {
             last - before >= shift - JITTER_NANOS
         }
-        // The time has fallen, and its later meaning keeps the interval of the device.
+        // The local time has gone back, and its later meaning matches the device's reporting
+        // interval.
         Some([last, before, _])
             if earlier < last && ((later - last) - (last - before)).abs() <= LIVE_NANOS =>
         {
             true
         }
-        // Readings may change places, so a time that is up to half an hour earlier than the last one still follows it.
+        // Readings may arrive out of order, so a time that is up to half an hour earlier than the
+        // last one still follows it.
         Some([last, ..]) if earlier - last <= shift => later - last <= last - earlier,
         _ => later.abs_diff(arrival) <= earlier.abs_diff(arrival),
     };

@@ -15,7 +15,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-/// The most columns of a CSV file. Each one takes memory, also if it is empty.
+/// The most columns of a CSV file. Each one takes memory, even if it is empty.
 const MAX_COLUMNS: usize = 1_000;
 
 /// The tables that are in use. A reload reads each file again, and the steps that it does not change keep their tables.

@@ -137,10 +137,11 @@ impl SpaceLedger {
         let unused = account.unused(self.share);
         let taken = self.total + self.unused_shares - unused;
         let limit = budget.for_messages().saturating_sub(taken - account.used());
-        // A binding has its share also if others have taken too much under an earlier budget.
+        // A binding gets its guaranteed share even if other bindings have taken more under an
+        // earlier, larger budget.
         let guaranteed = unused.min(self.max_total.saturating_sub(self.total));
-        // The queue and the dead letters of a binding do not shut each other out. Together they may
-        // use half of the room for compaction.
+        // A full queue must not block dead letters, and full dead letters must not block the queue.
+        // So together they may also use half of the room that is reserved for compaction.
         let headroom = (budget.usable() / 8 * 7).saturating_sub(taken);
         let queue = share.saturating_sub(account.queue).min(headroom);
         let dead_letters = limit.max(share).saturating_sub(account.dead_letters);

@@ -1,5 +1,5 @@
-//! Remembers when the newest retained value of each topic was received, so that a redrive does not
-//! replace it with an older one (I08).
+//! Remembers when the newest retained message of each topic was received, so that a redrive does
+//! not replace it with an older one (I08).
 //!
 //! The file `retained` is a list of entries of 20 bytes: a digest of binding and topic, the time in
 //! milliseconds, and the CRC-32C of both, all little-endian. The latest time of a digest counts. New
@@ -67,7 +67,7 @@ impl RetainedTimes {
         times
     }
 
-    /// Records that a value of `topic` that was received at `received` is retained.
+    /// Records that a message of `topic` that was received at `received` is retained.
     pub(crate) fn record(&mut self, binding: &BindingKey, topic: &Topic, received: Timestamp) {
         let digest = digest(binding, topic);
         let newest = self.raise(digest, received);
@@ -78,8 +78,8 @@ impl RetainedTimes {
         }
     }
 
-    /// Whether a value of `topic` that was received after `received` is retained. For a topic that
-    /// may have been forgotten, the answer is yes.
+    /// Whether a message of `topic` that was received after `received` is retained. For a topic
+    /// that may have been forgotten, the answer is yes.
     pub(crate) fn has_newer(
         &self,
         binding: &BindingKey,

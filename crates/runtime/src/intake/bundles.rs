@@ -36,7 +36,8 @@ impl Iterator for OpenBundle {
     fn next(&mut self) -> Option<Delivery> {
         let (message, token) = self.messages.next()?;
         if self.can_return && token.is_left() {
-            // The rest would overtake the messages that were left (I08).
+            // A message of the bundle was left with the source. Stop here, because the remaining
+            // messages would overtake it (I08).
             return None;
         }
         Some(Delivery {
@@ -68,12 +69,12 @@ impl Intake {
         if unpacking.is_empty() {
             return (Some(delivery), None);
         }
-        // A few kilobytes can have megabytes of contents.
+        // Measure the time: a bundle of a few kilobytes can decompress to megabytes.
         let began = self.clock.monotonic();
         let opened = BundleReader::open(&delivery.message, delivery.received);
         debt.busy += self.clock.monotonic().saturating_sub(began);
-        // The messages of a valid bundle take their own shares. They could wait for ever for that of the
-        // bundle.
+        // Each message of a valid bundle reserves its own memory. So the bundle keeps none, or its
+        // messages could wait for that memory for ever.
         let (parts, kept) = match &opened {
             Ok(messages) => (messages.len(), 0),
             Err(_) => (unpacking.len(), share.num_permits()),

@@ -1,14 +1,15 @@
 //! Gives the retained messages of one topic different times of arrival.
 //!
-//! The time of arrival decides whether a redriven message is still the newest value of its topic.
-//! It is counted in milliseconds, and several values can arrive within one.
+//! The time of arrival decides whether a redriven message is still the newest retained message of
+//! its topic. It is counted in milliseconds, and several messages can arrive within one.
 
 use std::collections::HashMap;
 use std::time::Duration;
 
 use bridge_core::{Timestamp, Topic};
 
-/// How far a time is moved at most, if a topic has more than one value in each millisecond.
+/// How far a time is moved at most, if a topic has more than one retained message in each
+/// millisecond.
 const MAX_SHIFT: Duration = Duration::from_secs(1);
 
 /// The latest times that were given out.

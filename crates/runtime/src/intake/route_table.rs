@@ -1,4 +1,4 @@
-//! Where the messages of one session go. No question about a message walks through all routes.
+//! Finds the bindings for the messages of one session. No lookup iterates over all routes.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -43,15 +43,16 @@ pub(super) struct RouteTable {
     steps: BTreeMap<BindingKey, BindingSteps>,
     /// The steps of each route that has durable ones, and the index of that route.
     durable: Vec<(Arc<RouteSteps>, usize)>,
-    /// The retired bindings of these routes that get no messages, but the last results of their own steps.
+    /// The retired bindings of these routes. They get no new messages, only the last results of
+    /// their own steps.
     unfed: Vec<Arc<RunningBinding>>,
     retirement: Arc<RetirementProgress>,
     /// The id of the session, if the archive keeps the messages of one of its routes.
     archived_as: Option<Name>,
     /// Whether the archive keeps all messages of the session.
     archives_all: bool,
-    /// A message without a route probably has its key where the other messages of its session have
-    /// theirs.
+    /// The `trail_key` for messages that no route takes. They probably have their key in the same
+    /// field as the other messages of the session.
     pub(super) trail_key: Option<TrailKey>,
 }
 
@@ -177,7 +178,7 @@ impl RouteTable {
         })
     }
 
-    /// A durable state that no message may pass yet.
+    /// A durable state that is not loaded yet. Messages have to wait until it is.
     pub(super) fn unloaded_state(&self) -> Option<Arc<RouteState>> {
         self.states().find(|state| !state.is_loaded()).cloned()
     }
@@ -220,8 +221,10 @@ impl RouteTable {
                 .get(*index)
                 .filter(|_| excepted.binary_search(index).is_err())
         });
-        // The subscription of another route also brings new messages. A retired route must not get
-        // them. A route that has moved gets them twice, because the end of its backlog is a guess (I36).
+        // If another route still subscribes to this topic, the message may be new and not part of
+        // the backlog. A retired route must not get it. A route that has moved does get it, and so
+        // may get it from both sessions, because the bridge can only guess where the backlog ends
+        // (I36).
         let may_be_new = self.drains
             && matching
                 .clone()
@@ -273,8 +276,8 @@ impl RouteTable {
         }
     }
 
-    /// Takes the retain flag from a message of the old session of a move, if the new session has
-    /// already brought a value of its topic (I08).
+    /// While a route moves, clears the retain flag of a message from the old session if the new
+    /// session has already delivered a retained message of its topic (I08).
     pub(super) fn clear_outdated_retain_flag(
         &self,
         delivery: &mut Delivery,

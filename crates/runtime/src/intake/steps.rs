@@ -20,11 +20,11 @@ use crate::steps::{
 use crate::telemetry::ages::ClockReading;
 use crate::telemetry::tap::TapEventKind;
 
-/// What the intake has to make up for before its next message, because steps have run, or a bundle
-/// was opened.
+/// The memory and the time that steps or a bundle have used. The intake reserves this memory, and
+/// yields to other tasks, before it takes the next message.
 #[derive(Debug, Default)]
 pub(super) struct StepDebt {
-    /// The parts of memory that the new messages lack, and where the permit belongs.
+    /// How many parts of memory the new messages still need, and where to put the permit for them.
     memory: Vec<(u32, Arc<OnceLock<OwnedSemaphorePermit>>)>,
     /// How long the intake has worked since other tasks had a turn.
     pub(super) busy: Duration,
@@ -36,15 +36,16 @@ pub(super) struct StepDebt {
 pub(super) struct StepArrival<'a> {
     pub(super) stored: &'a Arc<StoredMessage>,
     pub(super) kind: StepArrivalKind,
-    /// A binding has asked for this retained value again.
+    /// A binding has asked for this retained message again.
     pub(super) is_requested: bool,
     pub(super) urgency: &'a Urgency,
 }
 
-/// The end of all messages that the steps have made of a received one.
+/// Acknowledges a received message when all messages that the steps have made of it have settled.
 #[derive(Debug)]
 struct StepOutputs {
-    /// Their part of the acknowledgement. The others belong to messages that this one repeats.
+    /// Their part of the acknowledgement. If a step has dropped the message as a repeat, further
+    /// parts wait for the earlier messages that it repeats.
     token: Option<SettlementToken>,
     remembered: Option<Arc<PendingMessage>>,
     received: Arc<StoredMessage>,
@@ -115,7 +116,8 @@ impl Intake {
             .clone()
             .next()
             .map(|_| self.memory.steps.state_lock.lock());
-        // Another thread has unloaded the state since the intake has looked, because the lease has moved.
+        // The lease has moved, and another thread has unloaded the state since the intake checked
+        // it. Leave the message with the source.
         if states.clone().any(|state| !state.is_loaded()) {
             return source.0.leave();
         }
@@ -223,7 +225,9 @@ impl Intake {
                 let mut lane = binding.lane();
                 lane.report_steps(stored, &run, &new_id);
                 if matches!(urgency, Urgency::SourceWaits) {
-                    // Dropped messages fill the window of the source behind an unsettled one (I31).
+                    // Acknowledgements are sent in order, so dropped messages fill the source's
+                    // window while an earlier message is unsettled. Store the earlier messages now
+                    // (I31).
                     lane.write_arrivals();
                     binding.wake.notify_one();
                 }
@@ -238,7 +242,8 @@ impl Intake {
         }
         debt.busy += self.clock.monotonic().saturating_sub(began);
 
-        // A result leaves the state in the same record that has its changes, or in a later one.
+        // An emitted result need not wait until its changes of the state are written. It is removed
+        // from the state in the same record as these changes, or in a later one.
         pass.changed.retain(|_| stored.emitted_by().is_none());
         let (mut outputs, mut count, mut bytes) =
             (Vec::new(), failures.len() + pass.changed.len(), 0);
@@ -256,7 +261,8 @@ impl Intake {
         {
             debt.memory.push((lacking, memory.clone()));
         }
-        // An empty permit always exists. It shows the bindings whether the source has ended.
+        // Splitting off zero permits cannot fail. The bindings use the empty permit to see whether
+        // the source has ended.
         let Some(empty) = share.split(0) else {
             return pass.emitted;
         };
@@ -309,7 +315,8 @@ impl Intake {
     }
 }
 
-/// Whether the message goes to every binding that the route of `steps` feeds. A fetched value may not.
+/// Whether the message goes to every binding that the route of `steps` feeds. A fetched message may
+/// not.
 fn has_whole_route(all: &[Option<&BindingSteps>], steps: &BindingSteps) -> bool {
     let same = (all.iter().flatten()).filter(|other| Arc::ptr_eq(&other.route, &steps.route));
     let route = &steps.route.spec;

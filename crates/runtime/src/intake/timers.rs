@@ -17,7 +17,7 @@ use crate::steps::RouteSteps;
 const TICK: Duration = Duration::from_millis(100);
 /// A message that is unacknowledged for longer, or a later answer to a ping, is a sign of a delay.
 const LATE_AFTER: Duration = Duration::from_secs(1);
-/// So many timers run before the intake waits for the memory of their results.
+/// This many timers run before the intake waits for the memory of their results.
 const TIMERS_AT_ONCE: usize = 128;
 /// The longest pause after a slow answer of the source.
 const MAX_PAUSE: Duration = Duration::from_secs(5);
@@ -30,7 +30,8 @@ impl Intake {
             if self.router.routes().states().next().is_none() {
                 self.router.replaced_for_timers.notified().await;
             }
-            // The second one goes on while the first one waits for the source.
+            // Run both concurrently, so that results are still sent while `count_time` waits for
+            // the source.
             tokio::select! {
                 biased;
                 () = self.count_time(&mut debt) => {}
@@ -48,7 +49,8 @@ impl Intake {
             let began = self.clock.monotonic();
             sleep(TICK).await;
             let now = self.clock.monotonic();
-            // A process that was halted has received nothing meanwhile.
+            // Count at most two ticks. If the process was suspended, it could not receive messages,
+            // so that time is not a silence of a device.
             let passed = now.saturating_sub(began).min(2 * TICK);
             let before = std::mem::replace(&mut received, self.metrics.received.get());
             if before != received || self.source.state() == SourceState::Down {
@@ -94,7 +96,8 @@ impl Intake {
         }
         if !is_caught_up {
             if self.metrics.received.get() == received {
-                // The connection may have been dead for all that time.
+                // The connection may have been dead since it was last known to work, so take that
+                // time back from the timers.
                 let routes = self.router.routes();
                 let states = routes.with_timers().filter_map(|it| it.state.as_ref());
                 states.for_each(|state| state.table.lock().rewind(unproven));
@@ -167,7 +170,8 @@ impl Intake {
         has_expired
     }
 
-    /// A filter that the broker refuses costs only its own route (I27).
+    /// Whether the broker refuses only filters of other routes. These must not stop the timers of
+    /// this route (I27).
     fn refuses_only_others(&self, steps: &RouteSteps) -> bool {
         let refused = self.source.connection().refused();
         !refused.is_empty()

@@ -1,4 +1,4 @@
-//! Restores the retained values of a destination that has lost its state, by asking the source to
+//! Restores the retained messages of a destination that has lost its state, by asking the source to
 //! send them again. For the design see `docs/adr/0035-retained-values-are-fetched-again.md`.
 
 use std::sync::Arc;
@@ -18,17 +18,17 @@ use crate::{ConditionType, ReplayPolicy, RetainPolicy, RouteSpec, Symptom};
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How often a restore checks whether the source has granted the filters that it had refused.
 const GRANT_POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// How long a destination that is also a source has to send its own retained values.
+/// How long a destination that is also a source has to send its own retained messages.
 const OWN_VALUES_TIME: Duration = Duration::from_secs(1);
 /// A restore that waits so long for a backlog is logged.
 const LONG_WAIT: Duration = Duration::from_secs(30);
-/// So many restores in a row begin at once. A broker that keeps no sessions seems to lose its state
-/// with each connection, so further ones wait longer and longer.
+/// This many restores in a row begin at once. A broker that keeps no sessions seems to lose its
+/// state with each connection, so further ones wait longer and longer.
 const UNDAMPED_RESTORES: u32 = 3;
 /// The longest such wait. After twice this time without a loss, the count begins again.
 const MAX_DAMPING: Duration = Duration::from_secs(600);
 
-/// Restores the values that one source has for one destination.
+/// Restores the retained messages that one source has for one destination.
 #[derive(Debug)]
 pub(crate) struct Restorer {
     pub(crate) source: Name,
@@ -39,7 +39,7 @@ pub(crate) struct Restorer {
 }
 
 impl Restorer {
-    /// Restores the values after each loss other than `handled`. Never returns.
+    /// Restores the retained messages after each loss other than `handled`. Never returns.
     pub(crate) async fn run(self, mut handled: Option<Duration>) {
         let started = self.clock.monotonic();
         let (mut in_a_row, mut latest) = (0_u32, Duration::ZERO);
@@ -48,7 +48,8 @@ impl Restorer {
         loop {
             let link = self.sink.link();
             if matches!(link, LinkState::Up { limits, .. } if !limits.retain_available) {
-                // This destination has no values to lose.
+                // This destination does not support retained messages, so there is nothing to
+                // restore.
                 handled = self.sink.state_lost();
             }
             let is_partial = !left_out.is_empty();
@@ -73,8 +74,8 @@ impl Restorer {
         }
     }
 
-    /// Fetches the values, as soon as that is possible. Returns the loss that this has repaired, and the
-    /// filters that it has left out because the source refuses them.
+    /// Fetches the retained messages, as soon as that is possible. Returns the loss that this has
+    /// repaired, and the filters that it has left out because the source refuses them.
     async fn restore(&self, started: Duration) -> (Option<Duration>, Vec<TopicFilter>) {
         loop {
             self.until_source_is_up_to_date().await;
@@ -82,7 +83,9 @@ impl Restorer {
             let Some((source, mut request, has_steps)) = self.request(lost) else {
                 return (lost, Vec::new());
             };
-            // Steps that have seen the values before drop a replay that was not requested.
+            // A replay since the loss normally makes the fetch unnecessary. But steps drop an
+            // unrequested replay of messages that they have seen, so fetch anyway if there are
+            // steps.
             request
                 .unless_sent_since
                 .take_if(|lost| has_steps && *lost > started);
@@ -133,8 +136,8 @@ impl Restorer {
         })
     }
 
-    /// The request for the bindings that retain values at the destination, and whether one of them has
-    /// steps; `None` if there are none.
+    /// The request for the bindings that retain messages at the destination, and whether one of
+    /// them has steps; `None` if there are none.
     fn request(&self, lost: Option<Duration>) -> Option<(Arc<dyn Source>, RetainedRequest, bool)> {
         let topology = self.topology.current();
         let (mut filters, mut bindings, mut has_steps) = (Vec::new(), Vec::new(), false);
@@ -158,8 +161,8 @@ impl Restorer {
         (!request.bindings.is_empty()).then(|| (source.clone(), request, has_steps))
     }
 
-    /// If a route leads back, the destination may have newer values than the source. Waits until
-    /// they have reached the source, so that no restored value replaces them.
+    /// If a route leads back, the destination may have newer retained messages than the source.
+    /// Waits until they have reached the source, so that no restored message replaces them.
     async fn until_source_is_up_to_date(&self) {
         let (mut subscribed, mut has_logged) = (None, false);
         loop {
@@ -173,7 +176,8 @@ impl Restorer {
             {
                 let until = (now + OWN_VALUES_TIME, wall.after(OWN_VALUES_TIME));
                 let (until, received) = *subscribed.get_or_insert(until);
-                // A later backlog has newer values too, for example after an outage of the source.
+                // Also wait for later messages if they are delayed, for example by an outage of the
+                // source. They may be newer retained messages too.
                 let is_late = |at: Timestamp| at < received || at.after(OWN_VALUES_TIME) < wall;
                 if now >= until && !self.sends_back(&topology, is_late) {
                     return;
@@ -208,7 +212,8 @@ impl Restorer {
         (from, to) == (&self.destination, &self.source)
     }
 
-    /// Whether the way back still has a message that `is_late` by its time of arrival.
+    /// Whether a route from the destination back to the source still has a message whose time of
+    /// arrival `is_late`.
     fn sends_back(&self, topology: &Topology, is_late: impl Fn(Timestamp) -> bool) -> bool {
         topology.in_order().any(|(route, spec, binding)| {
             self.leads_back(&route.source, &spec.sink) && {
@@ -228,10 +233,11 @@ fn refused_of(source: &dyn Source, filters: &[TopicFilter]) -> Vec<TopicFilter> 
     filters.iter().filter(is_refused).cloned().collect()
 }
 
-/// Asks `source` for the retained values of `route`, and gives them to its bindings. Returns their number.
+/// Asks `source` for the retained messages of `route`, and gives them to its bindings. Returns
+/// their number.
 ///
 /// # Errors
-/// The source has not sent all values.
+/// The source has not sent all retained messages.
 pub async fn resync(source: &dyn Source, route: &RouteSpec) -> Result<u64, RetainedError> {
     let request = RetainedRequest {
         filters: filters_of(route).collect(),
@@ -241,7 +247,8 @@ pub async fn resync(source: &dyn Source, route: &RouteSpec) -> Result<u64, Retai
     fetch(source, request, route.has_steps()).await
 }
 
-/// Fetches values. Without steps, unrecognised ones reach their bindings too.
+/// Fetches retained messages. If the source cannot tell them from live messages, this is an error
+/// only with steps, which may drop them as repeats.
 pub(crate) async fn fetch(
     source: &dyn Source,
     request: RetainedRequest,

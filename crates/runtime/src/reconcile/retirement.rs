@@ -1,8 +1,9 @@
 //! The progress of retired routes and bindings, and of routes that move to another session
 //! (decision 52).
 //!
-//! New messages never wait for an old backlog. Two things keep the retained values right: an old
-//! value loses its retain flag if a newer one is known, and at the end the values are fetched again.
+//! New messages never wait for an old backlog. Two rules keep the destination's retained messages
+//! correct. An old message loses its retain flag if a newer one is known. At the end, the retained
+//! messages are fetched again.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -35,7 +36,7 @@ impl Retirements {
             .insert(session.clone(), stage);
     }
 
-    /// Fetches the retained values for the routes that have moved away from `session`.
+    /// Fetches the retained messages for the routes that have moved away from `session`.
     pub async fn fetch_moved_values(&self, session: &Name) {
         let has_moved =
             |route: &RouteSpec, _: &BindingSpec| route.moved_from.as_ref() == Some(session);
@@ -56,8 +57,8 @@ impl Retirements {
     }
 }
 
-/// Each time that a retired binding has become empty, fetches the retained values for the bindings
-/// that send some of its topics to its session. Never returns if a binding is retired.
+/// Each time that a retired binding has become empty, fetches the retained messages for the
+/// bindings that send some of its topics to its session. Never returns if a binding is retired.
 pub(crate) async fn watch_bindings(topology: Arc<Topology>) {
     let (topology, fetched) = (&*topology, &topology.retirement.fetched);
     let watching = topology.retired().map(|(route, spec, binding)| async move {
@@ -99,7 +100,8 @@ pub(crate) fn backlog(
         (state.owes_results(route, &binding.queue_key) || is_unread)
             .then(|| "its steps have yet to send their open windows".to_owned())
     };
-    // The state is read first, because its windows become waiting messages.
+    // Read the state before the queue. Open windows turn into waiting messages, so the other order
+    // could miss both.
     let in_steps = has_state();
     let waiting = binding.status().open.max(binding.usage().waiting());
     let own = (waiting > 0).then(|| format!("waiting messages: {waiting}"));
@@ -107,7 +109,7 @@ pub(crate) fn backlog(
         .or(in_steps)
 }
 
-/// Fetches the retained values for the chosen bindings, and waits until they have arrived.
+/// Fetches the retained messages for the chosen bindings, and waits until they have arrived.
 async fn fetch_values(topology: &Topology, is_chosen: impl Fn(&RouteSpec, &BindingSpec) -> bool) {
     for route in &topology.routes {
         let chosen = route.keys().zip(&route.bindings).filter(|(_, spec)| {

@@ -168,7 +168,8 @@ pub(crate) fn order_key(
         OrderBy::Template(template) => template.render(&TemplateContext::of(stored, route)).ok(),
         OrderBy::Nothing => Some(stored.id.to_string()),
     };
-    // Two texts may get the same key. That only costs speed.
+    // Two different texts may get the same key. Their messages then keep a common order, which is
+    // slower but correct.
     let key = text.and_then(|text| Topic::parse(&text.replace(['+', '#', '\0'], "_")).ok());
     Some(key.unwrap_or_else(|| stored.message.topic.clone()))
 }

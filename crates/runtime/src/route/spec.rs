@@ -37,7 +37,7 @@ pub struct RouteSpec {
     /// If there are any, the subscriptions deliver bundles. The route takes those messages from them that
     /// match one of these filters, and none of `except`.
     pub unpack: Vec<TopicFilter>,
-    /// What happens to the retained values that the source sends after a subscription.
+    /// What happens to the retained messages that the source sends after a subscription.
     pub retained_replays: ReplayPolicy,
     /// For both directions of a two-way route: the session whose broker orders the retained messages.
     pub ordered_by: Option<Name>,
@@ -58,12 +58,12 @@ pub struct RouteSpec {
 /// Whether the archive keeps the messages of a route.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ArchivePolicy {
-    /// It does not.
+    /// The messages are not archived.
     Off,
-    /// It does, because the route says so.
+    /// The messages are archived because of a setting of the route.
     Route,
-    /// It does, because the bridge says so. If all routes of a session have this policy, the archive
-    /// also keeps the messages that none of them takes.
+    /// The messages are archived because of the setting for the whole bridge. If all routes of a
+    /// session have this policy, the archive also keeps the messages that none of them takes.
     Bridge,
 }
 
@@ -131,8 +131,8 @@ impl RouteSpec {
         all
     }
 
-    /// The queue for the state of its durable steps, if it has any. It has the route of the id of the
-    /// first binding, so that it outlasts a rename.
+    /// The queue for the state of its durable steps, if it has any. Its key uses the route name
+    /// from the id of the first binding, so it stays the same when the route is renamed.
     pub fn state_queue(&self) -> Option<BindingKey> {
         let mut steps = self
             .bindings

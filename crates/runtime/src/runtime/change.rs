@@ -235,7 +235,7 @@ impl Runtime {
                 topology: self.overview.topology.clone(),
                 clock: self.overview.clock.clone(),
             };
-            // A new binding gets the values anyway, so an earlier loss does not concern it.
+            // A new binding gets the retained messages anyway, so an earlier loss needs no restore.
             let work = restorer.run(sink.state_lost().filter(|_| is_kept));
             let guard = self.spawn(work);
             self.restorers.insert(pair, guard);

@@ -1,10 +1,10 @@
 //! Decides when the messages of a source are written and synced, so that it does not wait (I31,
 //! decision 56).
 //!
-//! A source sends only one window of messages beyond the oldest that is not acknowledged. The window
-//! is unknown and can be small, so the age of messages is not enough: with a window of 20 and answers
-//! after 40 ms, no message gets old, but the source is held to 500 messages per second. All bindings
-//! of a source share its window, so no single lane can see this.
+//! A source sends only one window of messages beyond the oldest that is not acknowledged. The
+//! window is unknown and can be small, so the age of messages is not enough: with a window of 20
+//! and answers after 40 ms, no message gets old, but the source is limited to 500 messages per
+//! second. All bindings of a source share its window, so no single lane can see this.
 
 mod estimate;
 mod sync_pacer;
@@ -23,15 +23,17 @@ use crate::settlement::Urgency;
 
 /// Messages are written when the window has been full for this much longer than it has had room.
 const MAX_WAIT: Duration = Duration::from_millis(50);
-/// One pause counts this much at most. A lane writes during a pause by itself, and a single one does not
-/// show that the destination is slow.
+/// A single pause of the destination counts at most this much toward `MAX_WAIT`. One pause does not
+/// show that the destination is slow, and the lane stores its messages during a pause anyway.
 const MAX_PAUSE: Duration = Duration::from_millis(30);
-/// Storing a message takes about this long. The store cannot help a source that waits less.
+/// Storing a message takes about this long. If the source waits less than this for an
+/// acknowledgement, storing would not make it faster.
 const WRITE_COST: Duration = Duration::from_micros(100);
 /// A large message takes longer: 500 MB a second. This is a guess. With a faster disk, a source may wait
 /// for a destination that takes more than that.
 const WRITE_NANOS_PER_BYTE: u64 = 2;
-/// For how long messages are written at once. Then the destinations get another chance.
+/// For how long new messages are written at once. After that, the bridge tests again whether the
+/// destinations are fast enough.
 const WRITE_PERIOD: Duration = Duration::from_secs(2);
 
 /// The window of one source session.
@@ -79,7 +81,8 @@ impl WindowTracker {
         let bytes = message.size();
         let (places, urgency) = if message.qos == QoS::AtMostOnce {
             self.estimate.observe(source, now);
-            // It holds no place, so the meter cannot see it.
+            // A QoS 0 message takes no place in the source's window, so the meter does not count
+            // it.
             (
                 0,
                 if lacks_memory {
@@ -167,7 +170,8 @@ impl WaitMeter {
         self.used() >= self.full_at.max(1)
     }
 
-    /// Acknowledgements leave in order, so all messages from the oldest held one on use a place.
+    /// How much of the window is in use. Acknowledgements are sent in order, so this counts all
+    /// messages since the oldest one that waits in memory.
     fn used(&self) -> u64 {
         let oldest = self.held.front();
         oldest.map_or(0, |oldest| self.arrivals + 1 - oldest)

@@ -79,7 +79,8 @@ impl BindingFacts<'_> {
             .full_queue()
             .filter(|_| overflows || sending.is_some() || self.lane.is_slow);
         if full.is_none() {
-            // A queue grows because of what delays its binding, so this is one cause.
+            // Report a backlog only if no other symptom delays the binding. Otherwise the backlog
+            // is just a consequence of that symptom.
             sending = sending.or_else(|| self.backlog());
             if let Some(symptom) = &mut sending {
                 symptom.full_in = self.full_in();
@@ -326,7 +327,7 @@ impl BindingFacts<'_> {
     fn full_in(&self) -> Option<Duration> {
         let mut usage = *self.usage;
         if let Some(room) = &mut usage.room {
-            // Queues that grow together share the room as they have so far.
+            // Assume that the queues divide the free room in proportion to their current sizes.
             let queues = self.queued_bytes.checked_div(usage.queue.bytes)?.max(1);
             room.queue.entries /= queues;
             room.queue.bytes /= queues;
@@ -338,7 +339,8 @@ impl BindingFacts<'_> {
         let (bounds, queue) = (&self.spec.queue, self.usage.queue);
         let usual_size = queue.bytes.checked_div(queue.entries)?;
         let is_at_bounds = !bounds.have_room(&queue, usual_size);
-        // The budget varies a little with the volume, and a queue that drops does not catch up with it.
+        // The disk budget varies a little with the free space of the volume, so a queue that drops
+        // messages can be just below it. Such a queue counts as full within 2 %.
         let entries = match bounds.on_full {
             OnFull::Backpressure => 1,
             OnFull::DropOldest | OnFull::DropNewest => 1 + queue.entries / 50,
@@ -446,11 +448,12 @@ impl SourceFacts<'_> {
             let summary = format!("source {name} has not granted the subscriptions yet");
             symptoms.push(of_all(Symptom::new(Type::SourceNotSubscribed, summary)));
         }
-        // The conditions merge these, so one of them names the bindings for all.
+        // These symptoms are merged into one condition, so only the first needs to list all
+        // bindings.
         let mut holds = self.holds.into_iter();
         symptoms.extend(holds.next().map(of_all));
         symptoms.extend(holds);
-        // A route is silent as a consequence of these symptoms, and that is no second cause.
+        // Do not report a route as silent if one of these symptoms already explains the silence.
         let affected: BTreeSet<_> = symptoms.iter().flat_map(|one| &one.bindings).collect();
         let is_explained =
             |silence: &Symptom| silence.bindings.iter().any(|key| affected.contains(key));

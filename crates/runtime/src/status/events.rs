@@ -1,5 +1,5 @@
-//! Chooses what a source of events learns from a check. It learns nothing that is only about the
-//! routes of events, because each event could then cause the next one.
+//! Decides which results of a status check become events. Problems that affect only the routes of
+//! events are left out, because each such event could cause the next one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -82,7 +82,8 @@ pub(crate) fn check(
     let Some(leave) = service.leave else {
         return symptoms;
     };
-    // The sources were read first, because their messages become waiting ones.
+    // Check the queues after the sources. Messages move from a source to a queue, so the other
+    // order could miss them.
     unfinished.extend(unfinished_queues(topology, leave, status));
     unfinished.extend(is_uncertain.then(|| UNCERTAIN.to_owned()));
     unfinished.extend((!leave.has_begun).then(|| "the routes are not retired yet".to_owned()));

@@ -17,7 +17,7 @@ const GROWTH_SAMPLES: usize = 4;
 /// The rate of arrivals is the average over once or twice this time.
 const RATE_PERIOD: Duration = Duration::from_secs(30);
 
-/// What one look at a binding cannot tell.
+/// The facts about a binding that need several status checks to observe.
 #[derive(Debug, Default)]
 pub(crate) struct BindingTrend {
     /// Messages wait for a destination that is connected, and none of them gets a verdict.
@@ -58,7 +58,8 @@ impl BindingTrend {
         now: Duration,
     ) {
         let activity = &lane.activity;
-        // One offered message waits for its turn. If there are more, the destination owes an answer.
+        // With a rate limit, one offered message waits in the sink, which is no stall. If more are
+        // in flight, the destination has not answered some of them.
         let awaits_turn = is_throttled && lane.in_flight <= 1;
         let may_send = lane.paused.is_none() && lane.phase != LanePhase::LinkDown && !awaits_turn;
         self.overflowing.update(lane.waits_for_room, 0, now);

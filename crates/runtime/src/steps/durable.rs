@@ -58,7 +58,7 @@ pub(crate) struct RouteState {
     pub(crate) refused: AtomicU64,
     /// When the latest result was emitted, in milliseconds since 1970.
     pub(super) latest_result: AtomicU64,
-    /// Whether the table has what the store has. No message may pass before.
+    /// Whether the table has been loaded from the store. Messages have to wait until then.
     pub(super) is_loaded: watch::Sender<bool>,
     /// Wakes the writer.
     pub(super) changed: Notify,
@@ -73,7 +73,8 @@ pub(crate) struct RouteState {
 /// The results in the table. Each stays there until all its bindings have settled it.
 #[derive(Debug, Default)]
 struct ResultLedger {
-    /// Counts the tables, so that a receipt changes no later one.
+    /// Increases when the table is replaced, so that a receipt for an old table does not change the
+    /// new one.
     generation: u64,
     next_number: u64,
     /// The postponed results that are in no write yet.
@@ -218,7 +219,8 @@ impl RouteState {
             },
         );
         let is_of_step = |key: &[u8]| steps.iter().any(|step| key.starts_with(&step.name));
-        // The keys are read first, because they become results.
+        // Check the keys before the results. Keys turn into results, so the other order could miss
+        // both.
         let has_keys = self.table.lock().iter().any(|(key, _)| is_of_step(key));
         has_keys
             || self.has_result(route, |_, owner| {
@@ -367,7 +369,7 @@ impl Drop for ResultReceipt {
 
 impl StateTransaction {
     pub(super) fn new(state: &Arc<RouteState>, step: &DurableStep, topic: &Topic) -> Self {
-        // A route with too many keys leaves a quarter for the others.
+        // One route may not use the whole budget: a quarter stays free for the other routes.
         let (StateBudget { used, max_bytes }, own) = (&state.budget, state.table.lock().bytes());
         let left = max_bytes.saturating_sub(used.load(Ordering::Relaxed).saturating_sub(own));
         Self {
@@ -387,7 +389,8 @@ impl StateTransaction {
         self
     }
 
-    /// A timer has no message that could become a dead letter, so the limit does not apply.
+    /// Removes the memory limit. This is for timers, which have no message that could become a dead
+    /// letter if the limit is reached.
     pub(super) const fn without_limit(mut self) -> Self {
         self.room = u64::MAX;
         self

@@ -29,8 +29,9 @@ pub(crate) struct StepMemory {
     max_bytes: u64,
     tables: Mutex<StateTables>,
     pub(crate) durable: StateBudget,
-    /// Held while a message or a timer changes durable state and gives out its results. So no record has a
-    /// part of this, and results keep their order. It is taken before the lock of a lane.
+    /// Locked while a message or a timer changes durable state and dispatches its results. So no
+    /// record contains only a part of such a change, and results keep their order. It is taken
+    /// before the lock of a lane.
     pub(crate) state_lock: Arc<Mutex<()>>,
 }
 
@@ -89,7 +90,8 @@ pub(crate) struct StateAccess<'a> {
     bypass: bool,
     /// Nothing is recalled, because this message was left with its source before.
     was_left: bool,
-    /// A retained message is no repeat of one that was not retained: the destination lacks its value.
+    /// Whether the message is retained. It is then no repeat of an equal message without the retain
+    /// flag, because the destination has not retained that one.
     pub(super) is_retained: bool,
     /// The unsettled messages that the running step has recalled.
     recalled: Vec<Arc<PendingMessage>>,
@@ -171,7 +173,8 @@ impl StateEntry {
 // === impl PendingMessage ===
 
 impl PendingMessage {
-    /// Lets the repeat with this token share the fate of the message.
+    /// Settles the token of a repeat when this message settles. If this message is left with its
+    /// source, the repeat is left too.
     pub(crate) fn follow(&self, token: SettlementToken) {
         match &mut *self.state() {
             PendingState::Unsettled(repeats) => repeats.push(token),

@@ -49,7 +49,8 @@ pub(super) struct SavedValue {
 #[derive(Debug)]
 pub(crate) struct DurableTable {
     entries: HashMap<TableKey, TableEntry, RandomState>,
-    /// No timer expires before its place here. A timer that is started again keeps its place.
+    /// The timers, sorted by the earliest time at which each can expire. Restarting a timer does
+    /// not update this time, so it may expire later.
     places: BTreeSet<(Duration, TableKey)>,
     /// The keys that have changed since the last record.
     changed: HashSet<TableKey, RandomState>,
@@ -76,7 +77,8 @@ struct TableEntry {
 #[derive(Debug, Clone, Copy)]
 struct Timer {
     expires: Duration,
-    /// What the records say. It may be a little later, so that not each new start of the timer needs a write.
+    /// The expiry time in the stored records. It may be a little later than `expires`, so that not
+    /// every restart of the timer needs a write.
     written: Duration,
 }
 
@@ -285,7 +287,8 @@ impl DurableTable {
         let (mut records, mut record) = (Vec::new(), vec![VERSION]);
         self.is_clock_due = false;
         if self.is_empty() {
-            // No window is left that a redelivery could spoil.
+            // No window is left in which a redelivery could be counted twice, so the digests are
+            // not needed.
             self.seen.clear();
             self.resize(self.bytes, 0);
         }
@@ -302,7 +305,8 @@ impl DurableTable {
         }
         for (step, seen) in &mut self.seen {
             let new = seen.take_new();
-            // A snapshot has them all here, because the oldest one has to be read first.
+            // A snapshot puts all digests into this first record, because they have to be read back
+            // in order, the oldest first.
             let digests = if is_snapshot { seen.all() } else { new };
             if !digests.is_empty() {
                 let key = [SEEN, step].concat();

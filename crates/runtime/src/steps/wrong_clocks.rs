@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use crate::telemetry::condition::RECENT;
 use crate::{ConditionType, RouteSpec, Symptom};
 
-/// So many devices are remembered, and so many of them are named.
+/// This many devices are remembered, and this many of them are named.
 const MAX_DEVICES: usize = 1_000;
 const NAMED: usize = 20;
 

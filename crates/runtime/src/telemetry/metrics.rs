@@ -621,7 +621,8 @@ impl BindingMetrics {
     /// Sets how many messages the binding had when its counters began. The sum of all counters is
     /// checked against it.
     pub(crate) fn set_carried_over(&self, usage: &StoreUsage) {
-        // Only an operator removes messages from a queue while it has no binding.
+        // An operator may have purged or deleted messages while the queue had no binding. The
+        // counters already include these messages, so add them to keep the ledger balanced.
         let [purged, deleted] = [&self.all.purged, &self.all.deleted]
             .map(|counter| counter.with_label_values(&self.labels()).get());
         self.set(&self.all.carried_over, total(usage) + purged + deleted);

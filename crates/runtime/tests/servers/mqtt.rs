@@ -210,7 +210,7 @@ async fn i20_what_cannot_become_a_dead_letter_is_held_and_the_mqtt_source_keeps_
         })
         .await;
         assert_eq!(line.status().open, 1, "held, and one of it");
-        // The dead letter is held, and not just being written.
+        // The write of the dead letter has failed, and is not merely in progress.
         wait_until("shown as held", TIMEOUT, || {
             line.metric("bridge_dead_letters_held") == 1
         })

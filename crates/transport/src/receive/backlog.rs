@@ -39,7 +39,8 @@ pub(super) async fn caught_up(reader: &MqttReader) -> Option<()> {
     if open >= SourceWindow::SMALLEST.min(shared.config.window(0).messages) {
         settled_on_this_connection(shared, false).await?;
     }
-    // The messages before the answer may still wait in the inbox, which also gets later ones.
+    // Wait until the messages that arrived before the PINGRESP have left the inbox. It may never
+    // become empty, because later messages keep arriving.
     loop {
         sleep(PAUSE).await;
         let is_same = shared.counters.connects.get() == connection;
@@ -80,7 +81,8 @@ async fn settled_on_this_connection(shared: &ReaderShared, drains: bool) -> Opti
         probe.pause().await?;
         let before = line.unacknowledged();
         let mut open = before.end.saturating_sub(before.start);
-        // The window of the broker may be smaller.
+        // The broker's window may be smaller than the configured one, so also compare with the
+        // highest count seen.
         most = open.max(most);
         let has_room = |open: u64| open == 0 || open * 2 < window.min(most);
         if has_room(open) {
@@ -108,7 +110,8 @@ async fn settled_on_this_connection(shared: &ReaderShared, drains: bool) -> Opti
             }
         }
     }
-    // The messages of a connection that has ended count as acknowledged.
+    // Check that the connection is still the same. After a lost connection, its messages would
+    // wrongly look acknowledged.
     probe.pause().await
 }
 
@@ -158,7 +161,8 @@ impl WindowProbe<'_> {
         self.pause().await?;
         let end = line.unacknowledged().end;
         let counted = end.saturating_sub(start);
-        // A broker without a window also sends a backlog without acknowledgements.
+        // The test is valid only below the configured window. A broker that ignores the window
+        // keeps sending a backlog without acknowledgements.
         while counted < window && Instant::now() < deadline {
             self.pause().await?;
             let now = line.unacknowledged();

@@ -1,7 +1,8 @@
 //! Reads how many messages the broker has dropped, and reports a rise (I29, decision 56).
 //!
-//! The counter is a retained value. The reader subscribes with QoS 0 and unsubscribes at once, again
-//! and again. So the broker queues nothing for it, and keeps no subscription when the setting is removed.
+//! The counter is a retained message. The reader subscribes with QoS 0 and unsubscribes at once,
+//! again and again. So the broker queues nothing for it, and keeps no subscription when the setting
+//! is removed.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -90,7 +91,8 @@ impl DropCounter {
         let line = &shared.acks.line;
         line.limiter.request_turn().await;
         let value = self.polling().begin_request(shared.clock.monotonic());
-        // The filter of a route must not be replaced and ended.
+        // Use a filter that no route has. Otherwise the SUBSCRIBE would replace the route's
+        // subscription, and the UNSUBSCRIBE would end it.
         let taken = shared.wanted.borrow().filters();
         let spellings = ["", "/#"].map(|end| TopicFilter::parse(&format!("{topic}{end}")));
         let filter = spellings
@@ -176,7 +178,7 @@ impl DropCounter {
 }
 
 impl CounterPolling {
-    /// One request without an answer causes no back-off, because the line may have broken.
+    /// One request without an answer causes no back-off, because the network may have failed.
     fn next_request(&self) -> Duration {
         let factor = 4_u32.saturating_pow(self.ungranted.saturating_sub(1));
         let interval = INTERVAL.saturating_mul(factor).min(MAX_INTERVAL);

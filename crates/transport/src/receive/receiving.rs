@@ -82,7 +82,7 @@ impl DeliveryHandler {
     fn overflow(&mut self, ticket: Option<AckTicket>) {
         let shared = &self.shared;
         let Some(ticket) = ticket else {
-            // This may be a value of the running fetch, which then has to be repeated.
+            // This may be a retained message of the running fetch, which then has to be repeated.
             drop(FetchedAckHandle(shared.retained.lock().unsettled.clone()));
             return shared.counters.dropped_qos0.add(1);
         };
@@ -135,7 +135,7 @@ impl DeliveryHandler {
             && self.shared.retained.lock().is_unsubscribing
     }
 
-    /// Who gets a message of a fetch; `None` if it is no value to forward.
+    /// The bindings that get a message of a fetch; `None` if the message is not forwarded.
     fn classify_fetched(&self, message: &Message, identifier: u32) -> Option<RetainedReplay> {
         let shared = &self.shared;
         let (mut replay, skips_known) = shared.retained.lock().fetched(message, identifier)?;
@@ -145,7 +145,7 @@ impl DeliveryHandler {
         }
         let is_known = shared.writer.retained_echoes().is_known(message);
         if is_known && skips_known {
-            // This fetch cannot stand in for a restore.
+            // This fetch skips a message, so a restore still needs a fetch of its own.
             shared.retained.lock().sent_to_all.clear();
             replay.bindings = Some(Arc::default());
         }
@@ -165,7 +165,8 @@ impl DeliveryHandler {
         }
         let may_be_replay = !state.can_fetch || state.tracker.place_of(&message.topic).is_some();
         drop(state);
-        // The value of a two-way route does not go back. It counts as a skipped replay.
+        // A retained message of a two-way route is not sent back to the broker that it came from.
+        // It counts as a skipped replay.
         if shared.writer.retained_echoes().is_echo(message, dup, now) && may_be_replay {
             return Some(RetainedReplay {
                 bindings: Some(Arc::default()),
@@ -240,7 +241,7 @@ impl MessageHandler for DeliveryHandler {
         let (connack, now) = (&params.connack, self.shared.clock.monotonic());
         let retained = &self.shared.retained;
         retained.connected(connack, params.repeats_all);
-        // On MQTT 3.1.1, each SUBSCRIBE brings the values.
+        // On MQTT 3.1.1, each SUBSCRIBE brings the retained messages.
         let always_replays = !self.shared.wanted.borrow().always_replayed.is_empty()
             || (self.shared.config.bridge_bit && retained.lock().broker_subscriptions.is_empty());
         self.shared
@@ -258,7 +259,8 @@ impl MessageHandler for DeliveryHandler {
             // The broker sends them again, in order with the messages that were left, and with
             // acknowledgements that it accepts.
             self.shared.inbox.forget_acknowledgeable();
-            // This process does not know yet how fast the queue of the broker fills.
+            // This process does not know the message rate yet. Assume that it is high, so that a
+            // dead connection is noticed before the broker's queue overflows.
             let line = &self.shared.acks.line;
             line.with_client(bridge_mqtt::Client::assume_busy);
         }
@@ -286,7 +288,8 @@ impl MessageHandler for DeliveryHandler {
         if inbox.has_reserve(now) {
             return true;
         }
-        // An ephemeral session loses the messages, so it waits as long as the inbox moves.
+        // An ephemeral session loses the messages that find no room. So it reads on only if the
+        // inbox has been full for the whole timeout.
         let is_stalled = inbox
             .full_since()
             .is_some_and(|since| now >= since + timeout);
@@ -330,7 +333,9 @@ impl MessageHandler for DeliveryHandler {
         }
         self.has_seen_identifier |= !publish.subscription_ids.is_empty();
         let is_own = self.shared.writer.order().unmark(&mut message);
-        // Without a fetch, a replay of our own value looks like an echo. A restore needs it.
+        // Without a fetch, the replay of a retained message that the bridge itself has published
+        // looks like an echo. A restore needs this message, so check whether it belongs to a
+        // replay.
         let replays = || self.shared.retained.lock().tracker.arrived();
         let replays_before = is_own.then(replays);
         let is_restored =

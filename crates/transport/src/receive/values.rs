@@ -1,4 +1,4 @@
-//! Gets the retained values of a source, and tells them from live messages.
+//! Gets the retained messages of a source, and distinguishes them from live messages.
 
 pub(crate) mod contested;
 pub(crate) mod fetched;

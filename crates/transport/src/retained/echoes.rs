@@ -1,9 +1,9 @@
-//! Keeps the retained values of two-way routes from going back to the broker that they came from.
+//! Keeps the retained messages of two-way routes from going back to the broker that they came from.
 //!
 //! No Local does not apply to the retained messages that a broker sends for a new subscription. So
-//! in each new session the broker would return the values that the bridge has published there, and
-//! they could replace newer values at the other broker. A replay is not taken if it has the value
-//! that the session last knew at this broker (decision 33).
+//! in each new session the broker would return the retained messages that the bridge has published
+//! there, and they could replace newer retained messages at the other broker. A replay is not taken
+//! if it has the retained message that the session last knew at this broker (decision 33).
 
 use std::collections::{HashMap, HashSet};
 use std::time::Duration;
@@ -20,7 +20,7 @@ const MAX_EXPECTED: usize = 8;
 /// has replayed no known topic for this long.
 const REPLAYS_END_AFTER: Duration = Duration::from_secs(2);
 
-/// The retained values of one session on the topics of its two-way subscriptions. Topics and
+/// The retained messages of one session on the topics of its two-way subscriptions. Topics and
 /// payloads are digests.
 #[derive(Debug, Default)]
 pub(crate) struct RetainedEchoes {
@@ -34,7 +34,8 @@ pub(crate) struct RetainedEchoes {
     published_since: HashMap<u64, u64>,
     /// The replays that have arrived. The broker repeats one if its acknowledgement was lost.
     arrived: HashMap<u64, u64>,
-    /// If the broker may replay each value twice: the topics whose second replay has arrived.
+    /// If the broker may replay each retained message twice: the topics whose second replay has
+    /// arrived.
     repeated: Option<HashSet<u64>>,
     /// `None` until the broker has answered a SUBSCRIBE in this session.
     replays_end: Option<Duration>,
@@ -98,7 +99,8 @@ impl RetainedEchoes {
         }
     }
 
-    /// The next SUBSCRIBE makes the broker send its values, behind the rest of earlier replays.
+    /// The next SUBSCRIBE makes the broker send its retained messages, behind the rest of earlier
+    /// replays.
     pub(crate) fn expect_replays(&mut self) {
         for (topic, value) in &self.known {
             let values = self.expected.entry(*topic).or_default();
@@ -113,9 +115,9 @@ impl RetainedEchoes {
     }
 
     /// A subscription is renewed in place of a fetch. The session may have published since it has
-    /// connected, so the broker replays these values too.
+    /// connected, so the broker replays these retained messages too.
     pub(crate) fn renewing(&mut self, now: Duration) {
-        // The first subscription of such a session asks for no values.
+        // The first subscription of such a session asks for no retained messages.
         if !std::mem::replace(&mut self.has_renewed, true) || self.have_replays_ended(now) {
             self.take_all();
         }
@@ -138,7 +140,7 @@ impl RetainedEchoes {
         self.replays_end = Some(now + REPLAYS_END_AFTER);
     }
 
-    /// A second subscription with the same topics may bring the values too.
+    /// A second subscription with the same topics may bring the retained messages too.
     pub(crate) fn expect_twice(&mut self) {
         self.repeated.get_or_insert_default();
     }
@@ -159,8 +161,8 @@ impl RetainedEchoes {
         self.published_since.clear();
     }
 
-    /// Whether the session has published another value since it has asked for this one. Even a restore
-    /// must leave it out, or it would replace the newer value at the other broker.
+    /// Whether the session has published another retained message since it has asked for this one.
+    /// Even a restore must leave it out, or it would replace the newer one at the other broker.
     pub(crate) fn is_replaced(&self, value: &Message) -> bool {
         self.digest(value)
             .is_some_and(|RetainedDigest(topic, payload)| {
@@ -192,7 +194,8 @@ impl RetainedEchoes {
         }
     }
 
-    /// Records a message that has arrived. Returns whether it is the replay of a known value.
+    /// Records a message that has arrived. Returns whether it is the replay of a known retained
+    /// message.
     pub(crate) fn is_echo(&mut self, message: &Message, dup: bool, now: Duration) -> bool {
         let Some(RetainedDigest(topic, payload)) = self.digest(message) else {
             return false;
@@ -249,7 +252,8 @@ impl RetainedEchoes {
         value
     }
 
-    /// Records a fetched value. Returns whether it has crossed before, or is about to be replaced.
+    /// Records a fetched message. Returns whether it has crossed before, or is about to be
+    /// replaced.
     pub(crate) fn is_known(&mut self, message: &Message) -> bool {
         let Some(RetainedDigest(topic, payload)) = self.digest(message) else {
             return false;
@@ -269,8 +273,9 @@ impl RetainedEchoes {
         }
     }
 
-    /// The values that this broker has, and that the other one has too or gets from its queue. A
-    /// value stays while its successor is unanswered: its replay would replace the successor.
+    /// The retained messages that this broker has, and that the other broker has too or gets from
+    /// its queue. A message stays in this list while a newer one of its topic is unanswered,
+    /// because its replay would otherwise replace the newer one.
     pub(crate) fn crossed_values(&self) -> Vec<RetainedDigest> {
         let cleared = digest_of(&[]);
         let values = self.known.iter().filter_map(|(topic, known)| {
@@ -281,7 +286,7 @@ impl RetainedEchoes {
         values.collect()
     }
 
-    /// Takes the [crossed values](Self::crossed_values) of an earlier process.
+    /// Takes the [crossed retained messages](Self::crossed_values) of an earlier process.
     pub(crate) fn restore(&mut self, values: Vec<RetainedDigest>) {
         for RetainedDigest(topic, payload) in values {
             if let Some(known) = self.entry(topic) {

@@ -1,8 +1,9 @@
 //! `ordered_by`: this broker decides the order of the retained messages of a two-way route (decision 55).
 //!
-//! The broker sends the session its own messages too: echoes. The session knows them by a mark, and
-//! drops them. But a topic is **contested** once a value of it has gone from here to the other broker.
-//! That value may have replaced a newer one there, so retained echoes of this topic follow it.
+//! The broker also sends the session's own messages back to it. The session recognises these echoes
+//! by a user property, the mark, and drops them. But a topic is **contested** once a retained
+//! message of it was forwarded from this broker to the other one. That message may have replaced a
+//! newer one there, so retained echoes of this topic are forwarded too.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use crate::retained::echoes::digest_of;
 
 /// The name of the user property with the mark.
 const MARK: &str = "bridge-echo";
-/// With so many contested topics, all topics count as contested.
+/// With this many contested topics, all topics count as contested.
 pub(crate) const MAX_CONTESTED: usize = 5_000;
 
 /// The order of one session. Topics and payloads are digests.
@@ -109,7 +110,8 @@ impl BrokerOrder {
         self.orders(echo).then_some(())?;
         let payload = digest_of(&echo.payload);
         let is_needed = match self.contested.get(&key(&echo.topic)) {
-            // Not if a newer echo follows, or if the value that may have replaced it is the same.
+            // The echo is not needed if a newer echo will follow, or if the last forwarded message
+            // had the same payload.
             Some(latest) => {
                 latest.published.is_none_or(|newest| newest == payload)
                     && latest.forwarded != Some(payload)

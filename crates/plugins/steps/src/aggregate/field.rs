@@ -24,7 +24,7 @@ pub(super) struct Point {
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Ties {
     ByArrival,
-    /// A counter does not begin again at 0 within one tick of its clock.
+    /// The lower value comes first. A counter is not reset within one tick of its clock.
     ByValue,
 }
 
@@ -240,7 +240,8 @@ impl Progress {
         } else if !ties.is_behind(point, &self.first) {
             self.changes.add(Change::of(kind, point, &self.first));
             self.first = point.clone();
-            // The recent readings follow each other without a gap.
+            // `recent` must have no gaps. If older readings were already removed from it, this one
+            // cannot be put at its start.
             if self.recent_count < count {
                 return Ok(());
             }

@@ -15,8 +15,9 @@ use super::{AddError, Aggregate, Numbers, ReadingKind};
 const VERSION: u8 = 0xff;
 /// The last readings of this many fields outlast their windows. The oldest one is forgotten first.
 const MAX_CARRIED: usize = 1_000;
-/// Some readings with a wrong clock must not make the rest of a backlog late. After this many in a row, their
-/// arrival moves the watermark, or a clock that stays wrong would keep all windows in memory.
+/// A reading with a wrong clock gets its time of arrival. This many such readings in a row do not
+/// move the watermark, so that the rest of a backlog does not count as late. Further ones do move
+/// it, or a clock that stays wrong would keep all windows in memory.
 const MAX_IGNORED_ARRIVALS: u8 = 100;
 /// The first readings of a key may have a wrong clock. If the key has more windows than this and no watermark, the
 /// device has no clock, and the times of arrival move the watermark.
@@ -146,7 +147,8 @@ impl Series {
             let mut previous = BTreeSet::new();
             if window.kind != ReadingKind::Sample {
                 before = last_readings(&fields, earlier, &self.carried).map_err(damaged)?;
-                // Any earlier reading could be the one before a field that has none.
+                // If no earlier reading of a field is known, the result may depend on a reading of
+                // any age. Then `since` is the epoch.
                 let times = fields.keys().map(|name| before.get(name).map(|it| it.time));
                 since = times.min().flatten().unwrap_or_default();
                 let points = fields.keys().filter_map(|name| before.get(name));
@@ -169,7 +171,8 @@ impl Series {
         Ok(())
     }
 
-    /// Moves the watermark, and forgets the windows before it. They have to be sent.
+    /// Moves the watermark, and forgets the windows before it. Their results must have been sent
+    /// already.
     pub(super) fn advance(
         &mut self,
         watermark: EventTime,

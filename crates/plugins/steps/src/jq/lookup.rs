@@ -14,7 +14,8 @@ use crate::tables::Tables;
 const SEARCH_FUEL: usize = 100;
 
 thread_local! {
-    // A function of jaq has no argument that could carry them.
+    // The tables are thread-local, because jaq's functions have no argument through which to pass
+    // them.
     static TABLES: RefCell<Option<Tables>> = const { RefCell::new(None) };
 }
 

@@ -1,4 +1,4 @@
-//! The order of jq's values. Each part that is compared is paid for.
+//! The order of jq's values. Each comparison is charged fuel.
 //!
 //! Unlike the order of jaq, this one is total. `sort` may panic with any other.
 

@@ -9,9 +9,9 @@ use jaq_core::path::{Opt, Part};
 
 use crate::failure::MAX_DEPTH;
 
-/// A variable that no expression can spell.
+/// The name has a space, so that it cannot collide with a variable of the user.
 const RIGHT: &str = "$ right";
-/// The function that parses the payload. No expression can spell it.
+/// The function that parses the payload. The name has a space, so that no user can call it.
 pub(super) const PAYLOAD: &str = " payload";
 /// jaq keeps a path as a linked list, whose drop needs stack for each part.
 const MAX_PATH_PARTS: usize = 8 * MAX_DEPTH;

@@ -1,4 +1,5 @@
-//! The value that jaq computes with: its own [`Val`], behind operators that pay first.
+//! The value that jaq computes with: its own [`Val`], with operators that charge fuel before they
+//! run.
 //!
 //! jaq reaches a value only through these traits. So each built-in that is written in jq, and each
 //! generic one, is bounded by what is charged here. No value is deeper than [`MAX_DEPTH`], because
@@ -71,7 +72,7 @@ impl Metered {
         text.to_owned().into()
     }
 
-    /// The string, paid for one pass over it.
+    /// The string. Charges the fuel for reading it once.
     pub(super) fn as_str(&self) -> ValR<&str, Self> {
         str::from_utf8(jaq_std::ValT::try_as_bytes(self)?).map_err(error)
     }

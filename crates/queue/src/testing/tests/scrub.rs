@@ -1,4 +1,5 @@
-//! A scrub removes the messages that have left from the files. `sweep.rs` cuts the power meanwhile.
+//! A scrub removes settled and deleted messages from the files. `sweep.rs` cuts the power
+//! meanwhile.
 
 use bridge_core::Move;
 

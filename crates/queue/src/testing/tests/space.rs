@@ -26,8 +26,8 @@ fn burst(journal: &Journal, numbers: std::ops::Range<u64>) -> Vec<(u64, Seq)> {
         .collect()
 }
 
-/// Waits until the writer has tidied up. It does this between batches, and a second after a
-/// failure.
+/// Waits until the writer has finished compaction. It does this between batches, and a second after
+/// a failure.
 fn until_small(journal: &Journal, segments: u64) {
     let end = Instant::now() + Duration::from_secs(20);
     while journal.stats().segments > segments {

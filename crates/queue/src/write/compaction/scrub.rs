@@ -1,6 +1,7 @@
-//! Removes the messages that have left from the files (decision 78). A scrub ends the current
+//! Removes settled and deleted messages from the files (decision 78). A scrub ends the current
 //! segment, and lets compaction copy each older segment that has such a message. It changes no file
-//! in place and has no record of its own, so a crash is the same as one during any other compaction.
+//! in place and has no record of its own, so a crash is the same as one during any other
+//! compaction.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::path::Path;
@@ -29,8 +30,8 @@ pub(super) struct Scrub {
 }
 
 impl Compaction {
-    /// Begins a scrub for these callers. While one runs, they wait: it does not cover what has left
-    /// since its beginning.
+    /// Begins a scrub for these callers. If one is already running, they wait for the next, because
+    /// a scrub does not cover messages that were removed after it began.
     pub(crate) fn take_scrubs(&mut self, callers: &mut Vec<Responder<Vec<String>>>) {
         if self.scrub.is_none() && !callers.is_empty() {
             self.scrub = Some(Scrub {
@@ -141,8 +142,8 @@ fn refusal(action: &'static str, place: &Path, why: &str) -> StoreError {
     }
 }
 
-/// Whether a frame has a message that no entry reads from there. The reason of a dead letter counts
-/// too, because a destination may quote the payload in it.
+/// Whether a frame contains a message that no entry of the index points to. The reason of a dead
+/// letter counts too, because a destination may quote the payload in it.
 fn is_leftover(index: &JournalIndex, location: FrameLocation, frame: &JournalFrame<'_>) -> bool {
     let find = |name: &str, seq| index.find(index.slot(name)?, seq);
     let has_message = |name, seq| find(name, seq).is_some_and(|(_, it, _)| it.location == location);

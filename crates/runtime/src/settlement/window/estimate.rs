@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use bridge_core::SourceWindow;
 
-/// A count holds for one or two of these periods. A window can shrink with a new connection, and
-/// Mosquitto sometimes sends more than its window.
+/// An observed count is used for one or two of these periods. It has to expire, because a window
+/// can shrink with a new connection, and Mosquitto sometimes sends more than its window.
 const PERIOD: Duration = Duration::from_secs(1);
-/// The smallest default window of a broker (RabbitMQ). A count above it may be such an excess.
+/// The smallest default window of a broker (RabbitMQ). A higher count is not trusted, because the
+/// broker may have sent more than its window.
 const MAX_TRUSTED: u64 = 10;
 
 /// The most unacknowledged messages that the source has recently had. Times are monotonic.

@@ -165,7 +165,8 @@ impl SyncPacer {
     fn timed_out(&mut self, group: &SyncGroup, is_declared: bool, now: Duration) {
         let has_failed_a_trial = group.due < group.began + group.delay;
         if has_failed_a_trial || (group.places > 0 && group.grew < group.began + group.delay / 2) {
-            // The first message of a group may have shared the previous sync, and left its place.
+            // Allow a difference of one. The first message of a group may have been part of the
+            // previous sync, and then its place in the window was already free.
             let is_same = |it: &SourceSilence| it.places.abs_diff(group.places) <= 1;
             let is_again = !is_declared && self.silence.as_ref().is_some_and(is_same);
             self.silence = Some(SourceSilence {

@@ -4,7 +4,7 @@ use std::collections::{HashSet, VecDeque};
 
 use foldhash::fast::RandomState;
 
-/// So many are remembered. An MQTT broker has at most 65,535 messages without an acknowledgement.
+/// This many are remembered. An MQTT broker has at most 65,535 messages without an acknowledgement.
 const REMEMBERED: usize = 100_000;
 /// The memory of one digest, in the list and in the set with its free places.
 const DIGEST_BYTES: u64 = 24;

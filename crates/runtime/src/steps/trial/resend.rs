@@ -38,7 +38,8 @@ pub struct ResendTrial {
 
 #[derive(Debug, Default)]
 struct SelectedWindow {
-    /// Otherwise it is selected only because it begins with a reading of the window before it.
+    /// If false, the window is selected only because its result depends on a reading of the
+    /// previous window.
     has_selected_reading: bool,
     was_sent: bool,
     is_incomplete: bool,
@@ -174,7 +175,8 @@ impl ResendTrial {
         window.has_selected_reading |= has_selected;
         self.withheld += u64::from(is_touched && !window.is_incomplete);
         window.is_incomplete |= is_touched;
-        // A correction is better than the result that was sent before it, even if the gap hides a further one.
+        // Once a result of the window was sent, send its corrections too, even if a gap touches
+        // them. They are still more accurate than the earlier result.
         window.was_sent |= !is_touched;
         window
             .was_sent

@@ -89,7 +89,7 @@ condition_types! {
     /// A destination accepts no messages for now.
     DestinationOverloaded "destination_overloaded", Warning, "BridgeQueueBlocked",
         "raise the limits of the destination, or send less with `catch_up.rate`";
-    /// Refused messages are held in memory, because there is no room for more dead letters.
+    /// Refused messages wait in memory, because there is no room for more dead letters.
     DeadLettersFull "dead_letters_full", Critical, "BridgeDeadLettersFull",
         "redrive or delete dead letters, or raise the limits in `dead_letters`";
     /// The latest messages of a binding have all become deferred messages or dead letters.

@@ -41,7 +41,7 @@ pub struct Condition {
     pub bindings: BTreeSet<BindingKey>,
 }
 
-/// News for the log.
+/// A change of a condition that has to be logged.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum ConditionChange {
     /// The condition is new, or has become more severe.
@@ -155,7 +155,8 @@ impl ListEntry {
         let is_present = events.is_none_or(|(_, at)| now.monotonic < at + RECENT);
         let last_seen = before.as_ref().filter(|_| !is_present);
         let last_seen = last_seen.map_or(now.monotonic, |entry| entry.last_seen);
-        // Old events are not the beginning of new ones.
+        // If the earlier events had stopped counting as a condition, new events begin a new
+        // condition with a new start time.
         let continued = before.filter(|entry| {
             let was_over = entry
                 .events

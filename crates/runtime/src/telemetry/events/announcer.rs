@@ -142,7 +142,8 @@ impl Announcer {
             });
             let Some((_, same)) = same else {
                 *is_open = false;
-                // Some conditions need time or messages to show, so this must not read as a repair.
+                // The text must not say that the problem is solved. Some conditions appear only
+                // after some time or traffic, so this process may not have noticed it yet.
                 let mut ended = old.clone();
                 let summary = old
                     .end
@@ -159,7 +160,8 @@ impl Announcer {
                 events.push(ConditionEvent::Ended(ended));
                 continue;
             };
-            // A receiver cannot tell the two apart, so one end is enough.
+            // If this process has announced the condition with the same topic and replica name,
+            // receivers see both announcements as one. Then only one end is published.
             let own = same.announced.as_ref();
             *is_open =
                 own.is_none_or(|(_, it)| (&it.topic, &it.replica) != (&old.topic, &old.replica));

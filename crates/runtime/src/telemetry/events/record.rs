@@ -96,7 +96,8 @@ impl RecordKeeper {
             let (_, since) = seen.or_insert((entry.renewals, Instant::now()));
             !self.is_shared || (since.elapsed() >= MAX_SILENCE && !is_standby)
         });
-        // They are in memory before they leave the record, because a write that fails may still take effect.
+        // Take over the announcements before they are removed from the record. A write that reports
+        // a failure may still have removed them.
         for ended in record.values() {
             self.source.inherit(&ended.announcements);
         }

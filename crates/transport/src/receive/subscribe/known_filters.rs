@@ -162,8 +162,9 @@ impl KnownFilters {
     /// Whether the reader may subscribe to a filter that was given to [`Self::save`]. If not,
     /// [`Self::retry`] completes when it may.
     ///
-    /// No other replica and no later process could end a subscription that only this process knows.
-    /// A local disk is not waited for, because a full disk must not prevent a subscription.
+    /// With a shared store, the filter has to be recorded first. Otherwise no other replica and no
+    /// later process could end the subscription. With a local disk the reader does not wait,
+    /// because a full disk must not prevent a subscription.
     pub(in crate::receive) fn permits(&self, broker: &str, filter: &str) -> bool {
         let mut cache = self.cache();
         let stored = cache.stored.get(broker);
@@ -221,7 +222,7 @@ impl KnownFilters {
         let Some(other) = &self.state.other else {
             return;
         };
-        // A store that is down is reported by those who rely on it.
+        // Ignore a failure here. The parts of the bridge that depend on this store report it.
         let found = self
             .read(&**other, OTHER_STORE_TIMEOUT)
             .await

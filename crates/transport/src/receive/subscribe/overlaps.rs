@@ -101,8 +101,9 @@ impl Overlaps {
         let places: FilterTrie<usize> = sorted.iter().map(|asked| &asked.filter).zip(0..).collect();
         let overlap = |a: &Subscription, b: &Subscription| a != b && a.filter.overlaps(&b.filter);
         let overlaps = |asked: &&Subscription| {
-            // The identifier of a stale subscription may refer to this one, which then has to be
-            // named in a common copy.
+            // A subscription that overlaps a stale one needs an identifier too. If the broker sent
+            // one copy for both with only the stale identifier, that copy could be dropped as
+            // redundant.
             if self.available && stale.iter().any(|old| old.overlaps(&asked.filter)) {
                 true
             } else {
@@ -121,7 +122,8 @@ impl Overlaps {
             self.ranked.push((asked.clone(), earlier));
         }
         if self.ranked != before {
-            // An equal message may come for a new filter.
+            // A new filter may bring an equal message, which must not count as a copy of the latest
+            // one.
             self.evidence.forget_latest();
         }
     }
@@ -149,7 +151,8 @@ impl Overlaps {
         subscription: &Subscription,
     ) -> Option<NonZeroU32> {
         let (_, earlier) = self.ranked.get(self.rank(subscription)?)?;
-        // A broker that sends one copy in all has to name the earlier subscription in it.
+        // Count only earlier subscriptions that were granted with an identifier. Otherwise a single
+        // copy for both subscriptions would look redundant.
         let is_granted = |filter: &&TopicFilter| {
             let granted = self.granted.get(*filter);
             granted.is_some_and(|(_, identifier)| identifier.is_some())
@@ -165,7 +168,7 @@ impl Overlaps {
         // The first identifier and the last ones are reserved.
         let offset = (checksum % MAX_IDENTIFIER).clamp(1, FIRST_FETCH_IDENTIFIER - 2);
         let identifier = NonZeroU32::MIN.saturating_add(offset);
-        // If two checksums are equal, only what holds for both is used.
+        // If two checksums collide, keep only the earlier filters that both have in common.
         self.earlier
             .entry(identifier.get())
             .and_modify(|known| known.retain(|filter| earlier.contains(filter)))
@@ -242,7 +245,7 @@ impl CopyEvidence {
                 *count = count.saturating_add(1);
             }
             latest.identifiers.push(identifier);
-            // A copy of QoS 0 may still be dropped on its way, so it does not stand in for a safer one.
+            // A copy with QoS 0 may still be lost, so a later copy with a higher QoS is taken too.
             let is_safer = latest.qos == QoS::AtMostOnce && message.qos != QoS::AtMostOnce;
             latest.qos = latest.qos.max(message.qos);
             return !is_safer && !self.has_doubt;

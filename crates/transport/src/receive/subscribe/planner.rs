@@ -31,15 +31,17 @@ use crate::connection::close_cause::CloseCause;
 pub(in crate::receive) const MAX_FILTERS_PER_REQUEST: usize = 8;
 /// After this many closed connections on a single filter, the filter counts as refused.
 const CLOSES_UNTIL_REFUSED: u32 = 2;
-/// The same for a filter that the broker has granted before: a line that breaks is more likely (I36).
+/// The same for a filter that the broker has granted before. It is higher, because a network
+/// failure is the more likely cause (I36).
 const CLOSES_UNTIL_REVOKED: u32 = 4;
 /// How often a shared subscription is requested that stands in for a filter during its replacement. A
 /// broker may refuse it by closing the connection, or by not answering.
 const MAX_SUBSTITUTE_ATTEMPTS: u32 = 3;
 /// The longest pause before a filter that was granted before, until it counts as refused.
 const MAX_PAUSE_BEFORE_GRANTED: Duration = Duration::from_secs(1);
-/// If the line may be the reason for a refusal, the first retry comes after a connection has lasted
-/// this long. The time doubles with each retry that fails, until it is above the end of this range.
+/// If the network may be the reason for a refusal, the first retry comes after a connection has
+/// lasted this long. The time doubles with each retry that fails, until it is above the end of this
+/// range.
 const EARLY_RETRY: RangeInclusive<Duration> = Duration::from_secs(5)..=Duration::from_secs(20);
 /// For this time in total, connections may be lost on filters without a pause between them.
 const START_BUDGET: Duration = Duration::from_secs(2);
@@ -159,7 +161,8 @@ impl SubscribePlanner {
             CloseCause::LineBroke | CloseCause::SuspectedCollision
         );
         if is_unexplained && filters.any(|(_, filter)| self.refuses(filter)) {
-            // The line breaks by itself, so it may have ended the earlier connections too (I36).
+            // The connection also fails without a SUBSCRIBE, so the network may have caused the
+            // earlier closes too (I36).
             self.early_retry = Some(*EARLY_RETRY.start());
         }
         if !last_close.is_refusal() || now >= self.served_since + BUDGET_RENEWED_AFTER {
@@ -385,7 +388,8 @@ mod tests {
     fn i36_a_refused_filter_is_requested_at_once_when_the_broker_has_lost_the_session() {
         let again = Backoff::try_new(SECOND * 30, SECOND * 600).unwrap();
         let open = wanted(&["denied".to_owned()]);
-        // A broker that never keeps the session must not cost a connection after each one.
+        // If the broker never keeps the session, a refused filter must not be retried at each
+        // reconnect: that would end every connection.
         for (before, now, is_due) in [
             (true, false, true),
             (true, true, false),

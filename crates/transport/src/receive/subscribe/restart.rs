@@ -1,8 +1,9 @@
-//! Spares the two-way routes of an MQTT 3.1.1 session the SUBSCRIBE after an orderly restart.
+//! Avoids a new SUBSCRIBE for the two-way routes of an MQTT 3.1.1 session after an orderly restart.
 //!
-//! The broker would send all its values. With the bridge bit they look like live messages, and they
-//! could replace newer values at the other broker. So a stop notes the subscriptions that the broker
-//! certainly has, and the next start removes the note before it connects.
+//! After a SUBSCRIBE, the broker would send all its retained messages. With the bridge bit they
+//! look like live messages, and they could replace newer retained messages at the other broker. So
+//! a stop notes the subscriptions that the broker certainly has, and the next start removes the
+//! note before it connects.
 
 use bridge_core::Subscription;
 

@@ -23,10 +23,10 @@ const NO_SUBSCRIPTION_EXISTED: ReasonCode = ReasonCode::new(0x11);
 /// The end of the saved audience of a subscription that has No Local at the broker.
 const NO_LOCAL: &str = "\nno_local";
 
-/// The saved audience of a filter whose retained values have not been requested yet.
+/// The saved audience of a filter whose retained messages have not been requested yet.
 const UNSERVED: &str = "unserved";
 
-/// The saved audience of a filter that only fetches retained values.
+/// The saved audience of a filter that only fetches retained messages.
 const TEMPORARY: &str = "temporary";
 
 /// Subscriptions at the broker of one connection that are no longer wanted.
@@ -50,9 +50,9 @@ pub(in crate::receive) struct StaleSubscriptions<'a> {
     new: BTreeSet<String>,
     /// The filters of a fetch that the broker may have.
     temporary: Vec<String>,
-    /// Granted filters whose values have to be fetched.
+    /// Granted filters whose retained messages have to be fetched.
     to_fetch: BTreeSet<TopicFilter>,
-    /// Filters whose fetched values have not all settled.
+    /// Filters whose fetched messages have not all settled.
     fetched: BTreeSet<TopicFilter>,
     /// The session is new or unknown, so a new filter does not mean new receivers.
     is_fresh: bool,
@@ -281,7 +281,8 @@ impl<'a> StaleSubscriptions<'a> {
         self.outdated.contains_key(filter.as_str())
     }
 
-    /// Whether `filter` has receivers that lack even the values that have crossed before.
+    /// Whether `filter` has new receivers. They need all retained messages, including those that
+    /// the bridge has forwarded before.
     pub(in crate::receive) fn has_new_receivers(&self, filter: &TopicFilter) -> bool {
         self.outdated
             .get(filter.as_str())
@@ -314,7 +315,7 @@ impl<'a> StaleSubscriptions<'a> {
         (!fetch.subscriptions.is_empty()).then_some(fetch)
     }
 
-    /// Records that the fetched values have settled. No broker sends them again after a crash.
+    /// Records that the fetched messages have settled. No broker sends them again after a crash.
     pub(in crate::receive) async fn served(&mut self, shared: &ReaderShared) {
         for filter in std::mem::take(&mut self.fetched) {
             self.new.remove(filter.as_str());
@@ -323,7 +324,7 @@ impl<'a> StaleSubscriptions<'a> {
         self.save(shared).await;
     }
 
-    /// The record keeps saying that the fetched values are needed.
+    /// The record keeps saying that the fetched messages are needed.
     pub(in crate::receive) fn not_served(&mut self) {
         self.fetched.clear();
     }
@@ -383,7 +384,7 @@ impl<'a> StaleSubscriptions<'a> {
             && (shared.config.protocol == Protocol::V311 || self.needs_fetch(shared, filter))
     }
 
-    /// What the SUBSCRIBE for `filter` asks about retained values.
+    /// What the SUBSCRIBE for `filter` asks about retained messages.
     pub(in crate::receive) fn replay_plan(
         &self,
         shared: &ReaderShared,
@@ -391,7 +392,7 @@ impl<'a> StaleSubscriptions<'a> {
     ) -> ReplayPlan {
         let is_outdated =
             self.wants_retained(filter) || self.wanted.always_replayed.contains(filter);
-        // The broker has the subscription, and all bindings have got its values.
+        // The broker has the subscription, and all bindings have got its retained messages.
         let is_served = !is_outdated && !self.new.contains(filter.as_str());
         let skipped_by = self.wanted.skipped_by(filter);
         let receivers = (is_served || skipped_by == SkippedBy::All).then(Arc::default);
@@ -486,7 +487,7 @@ impl<'a> StaleSubscriptions<'a> {
                     no_local: false,
                 }];
                 line.limiter.request_turn().await;
-                // Mosquitto 2.0.11 would send retained values for a shared subscription too.
+                // Mosquitto 2.0.11 would send retained messages for a shared subscription too.
                 if shared.config.protocol == Protocol::V311 {
                     shared.writer.retained_echoes().expect_twice();
                 }

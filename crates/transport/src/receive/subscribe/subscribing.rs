@@ -20,7 +20,8 @@ use crate::receive::values::fetching::FetchRunner;
 use crate::receive::values::state::ReplayPlan;
 use crate::receive::{DesiredSubscriptions, ReaderShared};
 
-/// How long a session waits for its retained values before it counts as subscribed, and publishes.
+/// How long a session waits for its retained messages before it counts as subscribed, and
+/// publishes.
 const VALUES_FIRST: Duration = Duration::from_secs(1);
 
 /// A subscription that the broker does not grant at the moment.
@@ -66,8 +67,8 @@ pub(in crate::receive) async fn keep_subscribed(
     stale: &mut StaleSubscriptions<'_>,
 ) -> DisconnectReason {
     let mut changes = shared.wanted.subscribe();
-    // The subscriptions that the broker has. On MQTT 3.1.1 they are not requested again, because the
-    // broker would send all its retained values.
+    // The subscriptions that the broker has. On MQTT 3.1.1 they are not requested again, because
+    // the broker would send all its retained messages.
     let mut granted = shared.retained.lock().broker_subscriptions.clone();
     granted.retain(|known| !changes.borrow().always_replayed.contains(&known.filter));
     loop {
@@ -210,7 +211,8 @@ async fn serve(
     }
 }
 
-/// Fetches the values of new subscriptions. Calls `announce` then, or after [`VALUES_FIRST`].
+/// Fetches the retained messages of new subscriptions. Calls `announce` then, or after
+/// [`VALUES_FIRST`].
 async fn first_values(
     runner: &mut FetchRunner<'_, '_>,
     announce: impl FnOnce(),
@@ -223,7 +225,7 @@ async fn first_values(
     values.await
 }
 
-/// Serves requests for retained values. Returns `true` when `again` completes, and `false` when
+/// Serves requests for retained messages. Returns `true` when `again` completes, and `false` when
 /// other subscriptions are wanted, or the record of the old ones has been read.
 async fn serve_fetches(
     mut runner: FetchRunner<'_, '_>,
@@ -234,8 +236,9 @@ async fn serve_fetches(
     let (shared, mut again) = (runner.shared, pin!(again));
     loop {
         let (record, awaits_values) = (runner.stale.record(), !unsettled.is_empty());
-        // With a full output, Mosquitto drops live messages and then waits for their acknowledgements.
-        // Only a new connection brings them again. It must not cause the next fetch.
+        // Reconnect after a slow fetch. When its output buffer is full, Mosquitto drops live
+        // messages and then waits for their acknowledgements. Only a new connection brings them
+        // again. It must not cause the next fetch.
         if !awaits_values
             && std::mem::take(&mut shared.retained.lock().was_slow)
             && changes.borrow().always_replayed.is_empty()
@@ -247,7 +250,7 @@ async fn serve_fetches(
             left = async { unsettled.last_mut()?.recv().await }, if awaits_values => {
                 unsettled.pop();
                 if left.is_some() {
-                    // The next connection fetches the values again.
+                    // The next connection fetches the retained messages again.
                     runner.stale.not_served();
                     if shared.retained.lock().overflows_again(shared.counters.dropped_qos0.get()) {
                         fetching::log_incomplete(shared, None);

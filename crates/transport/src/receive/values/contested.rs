@@ -1,8 +1,9 @@
 //! Saves the [contested topics](crate::retained::ordering), because a conflict can outlast the process.
 //!
-//! The record is a JSON list of digests, which only grows. A topic too many costs only duplicates, so
-//! all sessions share one record. The first value of a topic is acknowledged after the write: if the
-//! process dies before, the broker sends that value again.
+//! The record is a JSON list of digests, which only grows. An unnecessary topic causes only
+//! duplicates, so all sessions share one record. The first retained message of a topic is
+//! acknowledged after the write: if the process dies before, the broker sends that retained message
+//! again.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -30,7 +31,7 @@ pub(in crate::receive) struct UnsavedTopics {
     added: Notify,
 }
 
-/// Acknowledges a settled message when the routes and the write have both let go of it.
+/// Acknowledges a message when the routes have settled it and the write of the record has ended.
 #[derive(Debug, Default)]
 struct JointAck(Mutex<Option<Receipt>>);
 
@@ -111,7 +112,8 @@ pub(in crate::receive) async fn keep_saved(
     }
 }
 
-/// Gives the session and the record each other's topics. A damaged record is replaced.
+/// Merges the topics of the session and of the record, and updates both. A damaged record is
+/// replaced.
 async fn merge(shared: &ReaderShared, store: &Arc<dyn StateStore>) -> Result<(), StoreError> {
     let update = store.update(DOCUMENT, |text| {
         let saved = text.and_then(|text| serde_json::from_str(text).ok());

@@ -1,8 +1,9 @@
-//! Decides which values of a fetch are forwarded: the pure part of decision 54.
+//! Decides which retained messages of a fetch are forwarded: the pure part of decision 54.
 //!
-//! Fetched values have QoS 0, so they can overtake a backlog. An older message of that backlog then
-//! replaces the value, and the newest one may be missing there. So such a fetch is repeated behind
-//! the backlog, for the topics that live messages have changed.
+//! Fetched messages have QoS 0, so they can overtake a backlog at the broker. An older message from
+//! that backlog then replaces the fetched one at the destination, and the backlog may lack the
+//! newest message. So such a fetch is repeated after the backlog, for the topics that live messages
+//! have changed.
 
 use std::collections::{BTreeSet, HashMap};
 use std::num::NonZeroU32;
@@ -19,27 +20,27 @@ pub(in crate::receive) const LIVE_IDENTIFIER: NonZeroU32 = NonZeroU32::MIN;
 /// The last 256 identifiers are for fetches.
 pub(in crate::receive) const FIRST_FETCH_IDENTIFIER: u32 = 268_435_200;
 
-/// The values of some subscriptions, for some bindings. Topics and payloads are digests.
+/// The retained messages of some subscriptions, for some bindings. Topics and payloads are digests.
 #[derive(Debug, Default)]
 pub(in crate::receive) struct Fetch {
     pub(in crate::receive) subscriptions: Vec<Subscription>,
     pub(in crate::receive) receivers: Receivers,
-    /// The topics on which a value that has crossed a two-way route before is left out.
+    /// The topics on which a retained message that has crossed a two-way route before is left out.
     pub(in crate::receive) skips_known: FilterTrie<()>,
-    /// Messages may have waited at the broker when it sent the values.
+    /// Messages may have waited at the broker when it sent the retained messages.
     pub(in crate::receive) passed_backlog: bool,
-    /// How many values have arrived.
+    /// How many retained messages have arrived.
     pub(in crate::receive) values: u64,
-    /// When the fetch ended. Some brokers still send values afterwards.
+    /// When the fetch ended. Some brokers still send retained messages afterwards.
     pub(in crate::receive) ended: Option<Duration>,
     places: FilterTrie<usize>,
-    /// The indexes of the subscriptions that have got a value.
+    /// The indexes of the subscriptions that have got a retained message.
     found: BTreeSet<usize>,
     fetched: HashMap<u64, u64>,
     live: HashMap<u64, u64>,
-    /// A value was left out, because a different live one had arrived first.
+    /// A retained message was left out, because a different live one had arrived first.
     was_superseded: bool,
-    /// In a repetition, the live values to check.
+    /// In a repetition, the live messages to check.
     to_verify: Option<HashMap<u64, u64>>,
 }
 
@@ -61,7 +62,7 @@ impl Fetch {
         }
     }
 
-    /// Records a fetched value. Returns who gets it, unless it is left out.
+    /// Records a fetched message. Returns who gets it, unless it is left out.
     pub(in crate::receive) fn value(&mut self, message: &Message) -> Option<RetainedReplay> {
         let places = self.places.matching(&message.topic);
         let matching = places.iter().filter_map(|at| self.subscriptions.get(*at));
@@ -81,7 +82,7 @@ impl Fetch {
             .then_some(RetainedReplay { bindings, qos })
     }
 
-    /// The subscriptions that have got no value.
+    /// The subscriptions that have got no retained message.
     pub(in crate::receive) fn without_values(&self) -> impl Iterator<Item = &Subscription> {
         let all = self.subscriptions.iter().enumerate();
         all.filter_map(|(at, asked)| (!self.found.contains(&at)).then_some(asked))
@@ -91,7 +92,7 @@ impl Fetch {
         self.to_verify.is_some()
     }
 
-    /// Whether an older message can have won over a value.
+    /// Whether an older live message may have replaced a fetched retained message.
     pub(in crate::receive) const fn needs_check(&self) -> bool {
         (self.passed_backlog || self.was_superseded) && self.values > 0 && !self.is_repetition()
     }
@@ -100,7 +101,7 @@ impl Fetch {
         !self.needs_check() && self.ended.is_some_and(|ended| now > ended + END_AFTER)
     }
 
-    /// The fetch that checks the live values that differ from the fetched ones, if there are any.
+    /// The fetch that checks the live messages that differ from the fetched ones, if there are any.
     pub(in crate::receive) fn repetition(&self, granted: &[Subscription]) -> Option<Self> {
         let mut to_verify = self.live.clone();
         to_verify.retain(|topic, live| self.fetched.get(topic).is_some_and(|it| it != live));

@@ -1,4 +1,4 @@
-//! Asks the broker for its retained values. For the design see
+//! Asks the broker for its retained messages. For the design see
 //! `docs/adr/0054-retained-values-have-a-subscription-of-their-own.md`.
 //!
 //! ```text
@@ -35,31 +35,33 @@ const BUSY_PAUSE: Duration = Duration::from_secs(5);
 const QUEUE_PAUSE: Duration = Duration::from_millis(100);
 /// How many such pauses a SUBSCRIBE waits at most.
 const MAX_QUEUE_PAUSES: usize = 10;
-/// How long the PINGRESP may be late after very many values. Mosquitto drops it if they have filled
-/// its output.
+/// How long the PINGRESP may be late after very many retained messages. Mosquitto drops it if they
+/// have filled its output.
 pub(in crate::receive) const PING_TIMEOUT: Duration = Duration::from_secs(3);
 /// The smallest window that brokers have by default. A backlog waits only behind a full window.
 const SMALL_WINDOW: u64 = 20;
-/// Live messages wait behind the values. A fetch that takes longer than this is reported.
+/// Live messages wait behind the retained messages. A fetch that takes longer than this is
+/// reported.
 const SLOW_FETCH: Duration = Duration::from_secs(3);
 
 /// A fetch that is due.
 #[derive(Debug)]
 pub(in crate::receive) enum FetchJob {
     Requested(RetainedRequest, FetchReply),
-    /// The backlog that the fetch with this identifier has overtaken has arrived.
+    /// The fetch with this identifier overtook a backlog. That backlog has now arrived, so the
+    /// fetch is checked.
     Check(u32),
 }
 
-/// Fetches values on one connection.
+/// Fetches retained messages on one connection.
 pub(in crate::receive) struct FetchRunner<'a, 'b> {
     pub(in crate::receive) shared: &'a ReaderShared,
     pub(in crate::receive) stale: &'a mut StaleSubscriptions<'b>,
     pub(in crate::receive) granted: &'a [Subscription],
 }
 
-/// Acknowledges a fetched value. The channel closes when all values have settled, and gets a
-/// message if one has not.
+/// Acknowledges a fetched message. The channel closes when all retained messages have settled, and
+/// gets a message if one has not.
 #[derive(Debug)]
 pub(in crate::receive) struct FetchedAckHandle(pub(in crate::receive) Option<mpsc::Sender<()>>);
 
@@ -115,7 +117,8 @@ pub(in crate::receive) async fn request(
     }
     let (done, result) = oneshot::channel();
     {
-        // The state is down before the requests of a lost connection are answered.
+        // A lost connection first sets the state to `Down`, and then answers the pending requests.
+        // So checking the state under this lock leaves no request unanswered.
         let mut state = shared.retained.lock();
         if shared.state.get() == SourceState::Down {
             return Err(RetainedError::Disconnected);
@@ -131,8 +134,8 @@ pub(in crate::receive) async fn request(
 // === impl FetchRunner ===
 
 impl FetchRunner<'_, '_> {
-    /// Fetches the values that new subscriptions and bindings need. Returns the channel of their
-    /// [`FetchedAckHandle`]s.
+    /// Fetches the retained messages that new subscriptions and bindings need. Returns the channel
+    /// of their [`FetchedAckHandle`]s.
     pub(in crate::receive) async fn first_values(
         &mut self,
     ) -> Result<Option<mpsc::Receiver<()>>, SubscribeError> {
@@ -173,7 +176,8 @@ impl FetchRunner<'_, '_> {
         let (shared, retained) = (self.shared, &self.shared.retained);
         let wanted: FilterTrie<()> = request.filters.iter().map(|it| (it, ())).collect();
         if self.awaits_answer(&wanted) {
-            // The caller would take the values of the other filters for all. It may have stopped waiting.
+            // Some filters have no SUBACK yet. Fail, or the caller would take a partial result for
+            // a complete one. The send fails only if the caller has stopped waiting.
             let _ = done.send(Err(RetainedError::Disconnected));
             return Ok(());
         }
@@ -231,7 +235,8 @@ impl FetchRunner<'_, '_> {
         result == Err(SubscribeError::Dropped) && self.shared.retained.lock().stalls >= MAX_FAILURES
     }
 
-    /// Fetches the values, or renews the live subscription. Returns the number of values.
+    /// Fetches the retained messages, or renews the live subscription. Returns how many messages
+    /// have arrived.
     async fn values(&mut self, fetch: Fetch) -> Result<u64, SubscribeError> {
         let (shared, retained) = (self.shared, &self.shared.retained);
         let is_requested = fetch.receivers.is_some();
@@ -258,7 +263,8 @@ impl FetchRunner<'_, '_> {
             return Ok(values);
         }
         if retained.lock().tracker.flag_is_proof() {
-            // The rest of an earlier replay would be taken for this one.
+            // Wait until an earlier replay has ended, or its remaining messages would be counted
+            // for this one.
             await_pause(shared).await;
             retained.lock().is_resuming = false;
         }
@@ -274,14 +280,14 @@ impl FetchRunner<'_, '_> {
             await_pause(shared).await;
         }
         if !is_denied && arrived() == before {
-            // These filters have no values, so later messages are live.
+            // These filters have no retained messages, so later messages are live.
             retained.lock().tracker.forget(|it| again.contains_key(it));
         }
         Ok(values + arrived() - before)
     }
 
-    /// Gets the values with subscriptions of their own. Returns the live subscriptions for which
-    /// that is not possible.
+    /// Gets the retained messages with subscriptions of their own. Returns the live subscriptions
+    /// for which that is not possible.
     async fn fetch(
         &mut self,
         fetch: Fetch,
@@ -317,7 +323,7 @@ impl FetchRunner<'_, '_> {
         for request in spellings.chunks(MAX_FILTERS_PER_REQUEST) {
             granted.extend(subscribe_for_values(shared, request).await?);
         }
-        // Some brokers send the values in the background.
+        // Some brokers send the retained messages in the background.
         let mut values = 0;
         while values != retained.lock().fetch().values {
             values = retained.lock().fetch().values;
@@ -344,7 +350,8 @@ impl FetchRunner<'_, '_> {
         Ok(denied.map(|it| (it.filter.clone(), it)).collect())
     }
 
-    /// The subscriptions that fetch the values of `asked`, as far as they replace no other one.
+    /// The subscriptions that fetch the retained messages of `asked`, as far as they replace no
+    /// other one.
     fn spellings(&self, asked: &[Subscription]) -> Vec<Subscription> {
         let (state, taken) = (self.shared.retained.lock(), self.stale.all_filters());
         if !state.can_fetch
@@ -376,7 +383,8 @@ impl FetchRunner<'_, '_> {
     }
 }
 
-/// Sends one SUBSCRIBE of a fetch, and waits for its values. Returns the granted filters.
+/// Sends one SUBSCRIBE of a fetch, and waits for its retained messages. Returns the granted
+/// filters.
 async fn subscribe_for_values(
     shared: &ReaderShared,
     request: &[Subscription],
@@ -412,7 +420,8 @@ async fn subscribe_for_values(
     if granted.len() == request.len() {
         retained.lock().closes = 0;
     }
-    // If the broker has dropped the first PINGRESP with some values, one answer stays missing.
+    // If the broker has dropped the first PINGRESP with some retained messages, one answer stays
+    // missing.
     await_ping(shared, line.ping()).await?;
     retained.lock().closes = 0;
     let took = shared.clock.monotonic().saturating_sub(requested_at);
@@ -470,7 +479,7 @@ pub(in crate::receive) async fn await_queue(shared: &ReaderShared) {
     }
 }
 
-/// Waits for the end of a replay whose last value has no mark.
+/// Waits for the end of a replay whose last retained message has no mark.
 async fn await_pause(shared: &ReaderShared) {
     let arrived = || shared.retained.lock().tracker.arrived();
     let start = shared.clock.monotonic();

@@ -1,5 +1,5 @@
-//! Remembers across a restart which retained values of two-way routes have crossed the bridge, so
-//! that their replays do not replace newer values at the other broker (decision 33).
+//! Remembers across a restart which retained messages of two-way routes have crossed the bridge, so
+//! that their replays do not replace newer ones at the other broker (decision 33).
 //!
 //! The file is written soon after a change, and at the end of the session. After a kill it lacks the
 //! latest changes.
@@ -25,12 +25,12 @@ use crate::retained::echoes::{RetainedDigest, digest_of};
 
 const MAGIC: &[u8] = b"bridge-values-1\0";
 
-/// How often the values are compared with the file.
+/// How often the retained messages are compared with the file.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause after a write, for each 10,000 topics or part of them. It spares flash memory.
 const WRITE_PAUSE: Duration = Duration::from_secs(10);
 
-/// Gives the session the values that it has saved.
+/// Gives the session the retained messages that it has saved.
 pub(in crate::receive) async fn load(shared: &ReaderShared, path: PathBuf) {
     let read = path.clone();
     let reading = tokio::task::spawn_blocking(move || read_file(&read));
@@ -81,7 +81,7 @@ pub(in crate::receive) async fn keep_saved(
 }
 
 /// A digest of the broker, and of the receivers of the two-way topics: other receivers have not got
-/// the values. `None` if the session has no two-way route.
+/// the retained messages. `None` if the session has no two-way route.
 fn configuration(shared: &ReaderShared) -> Option<u64> {
     let wanted = shared.wanted.borrow();
     let two_way = wanted
@@ -157,8 +157,8 @@ fn decode(bytes: &[u8]) -> Option<(u64, Vec<RetainedDigest>)> {
     Some((u64::from_le_bytes(*configuration), values.collect()))
 }
 
-/// The right to acknowledge a retained value of a two-way route. The value has crossed only when
-/// it is settled: until then, a stop may lose it.
+/// The right to acknowledge a retained message of a two-way route. The message counts as forwarded
+/// only when it is settled: until then, a stop may lose it.
 #[derive(Debug)]
 pub(in crate::receive) struct ValueAckHandle {
     pub(in crate::receive) acknowledge: Receipt,

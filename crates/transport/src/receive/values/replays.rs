@@ -1,4 +1,4 @@
-//! Follows the retained values that arrive on a live subscription, where no
+//! Follows the retained messages that arrive on a live subscription, where no
 //! [fetch](super::fetched) is possible.
 //!
 //! Only on MQTT 3.1.1 without the bridge bit does the retain flag tell them from live messages. In
@@ -12,11 +12,11 @@ use bridge_core::{BindingKey, FilterTrie, Message, QoS, RetainedReplay, Topic, T
 
 use crate::retained::echoes::digest_of;
 
-/// Many brokers queue so many messages for a client by default, and drop further ones.
+/// Many brokers queue this many messages for a client by default, and drop further ones.
 pub(in crate::receive) const USUAL_QUEUE_LIMIT: u64 = 1_000;
 /// How many topics of one replay are remembered.
 pub(in crate::receive) const MAX_TOPICS: usize = 100_000;
-/// A replay is over when no value has arrived for this long.
+/// A replay is over when no retained message has arrived for this long.
 pub(in crate::receive) const END_AFTER: Duration = Duration::from_secs(10);
 
 /// The bindings that get a replay, as in [`RetainedReplay::bindings`].
@@ -38,13 +38,13 @@ pub(in crate::receive) struct ReplayTracker {
     /// A message that no SUBSCRIBE of this connection explains had the retain flag, and more of them
     /// may wait at the broker.
     has_stray_flags: bool,
-    /// How many values have arrived in all replays.
+    /// How many retained messages have arrived in all replays.
     arrived: u64,
     /// A filter whose replay has just reached [`USUAL_QUEUE_LIMIT`].
     at_limit: Option<TopicFilter>,
 }
 
-/// The values that one SUBSCRIBE has caused for one filter.
+/// The retained messages that one SUBSCRIBE has caused for one filter.
 #[derive(Debug)]
 struct FilterReplay {
     filter: TopicFilter,
@@ -55,7 +55,7 @@ struct FilterReplay {
     /// The digests of the topics that have arrived, until the replay is over.
     topics: HashSet<u64>,
     values: u64,
-    /// When the latest value arrived, or the replay began.
+    /// When the latest retained message arrived, or the replay began.
     last_at: Duration,
 }
 
@@ -81,7 +81,8 @@ impl ReplayTracker {
         self.latest.retain(|replay| !is_forgotten(&replay.filter));
     }
 
-    /// A SUBSCRIBE is about to be sent, for which the broker sends its values to `receivers`.
+    /// A SUBSCRIBE is about to be sent, for which the broker sends its retained messages to
+    /// `receivers`.
     pub(in crate::receive) fn request(&mut self, filter: &TopicFilter, receivers: Receivers) {
         self.requested.push((filter.clone(), receivers));
     }
@@ -108,7 +109,7 @@ impl ReplayTracker {
         }
     }
 
-    /// The broker has all acknowledgements and sends no further values.
+    /// The broker has all acknowledgements and sends no further retained messages.
     pub(in crate::receive) const fn drained(&mut self) {
         (self.ends_with_replay, self.has_stray_flags) = (false, false);
     }
@@ -171,12 +172,12 @@ impl ReplayTracker {
         places.matching(topic).pop()
     }
 
-    /// A filter of which the broker may have dropped values. It is returned once.
+    /// A filter of which the broker may have dropped retained messages. It is returned once.
     pub(in crate::receive) const fn take_at_limit(&mut self) -> Option<TopicFilter> {
         self.at_limit.take()
     }
 
-    /// The filters whose latest replay has brought values that look like live messages.
+    /// The filters whose latest replay has brought retained messages that look like live messages.
     pub(in crate::receive) fn unrecognised(&self) -> impl Iterator<Item = &TopicFilter> {
         let unmarked = self
             .latest

@@ -1,5 +1,5 @@
-//! What a session knows about its retained values, over all connections. Subscribing and fetching both
-//! use it.
+//! What a session knows about its retained messages, over all connections. Subscribing and fetching
+//! both use it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -18,12 +18,14 @@ use crate::receive::ReaderShared;
 
 /// A replay without a mark at its end counts as complete after a pause of this length.
 pub(super) const PAUSE: Duration = Duration::from_millis(500);
-/// How often in a row a fetch may fail in the same way. A single failure may be the line's.
+/// How often in a row a fetch may fail in the same way. The network may have caused a single
+/// failure.
 pub(in crate::receive) const MAX_FAILURES: u8 = 2;
 /// The longest delay before an interrupted fetch is retried.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(4);
-/// How long a connection has to last before a fetch, after so many closes on it. A line that breaks is
-/// unlikely to hit all three attempts. After them, the fetch counts as denied.
+/// How long a connection has to last before a fetch, by the number of connections that have ended
+/// during a fetch. Network failures are unlikely to hit all three attempts, so after them the fetch
+/// counts as denied.
 pub(super) const DELAYS_AFTER_CLOSES: [Duration; 3] = [
     Duration::ZERO,
     Duration::from_secs(1),
@@ -34,24 +36,25 @@ const DENIED_FOR: Duration = Duration::from_secs(600);
 
 pub(super) type FetchReply = oneshot::Sender<Result<u64, RetainedError>>;
 
-/// What a SUBSCRIBE asks about retained values.
+/// What a SUBSCRIBE asks about retained messages.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::receive) enum ReplayPlan {
-    /// The broker has the subscription, and sends no values.
+    /// The broker has the subscription, and sends no retained messages.
     Existing,
-    /// The subscription may be new, and then all bindings get its values.
+    /// The subscription may be new, and then all bindings get its retained messages.
     New,
-    /// No binding wants the values, or a fetch brings them.
+    /// No binding wants the retained messages, or a fetch brings them.
     Never,
-    /// The broker sends the values on the live subscription.
+    /// The broker sends the retained messages on the live subscription.
     Plain(Receivers),
-    /// Like [`Self::Plain`] for all bindings, in place of a fetch that leaves out known values.
+    /// Like [`Self::Plain`] for all bindings, in place of a fetch that leaves out known retained
+    /// messages.
     Renewal,
-    /// The subscription exists only for the values.
+    /// The subscription exists only for the retained messages.
     Fetch,
 }
 
-/// The state of a session that concerns retained values.
+/// The state of a session that concerns retained messages.
 #[derive(Debug)]
 pub(in crate::receive) struct RetainedFetcher {
     state: Mutex<FetcherState>,
@@ -69,7 +72,8 @@ pub(in crate::receive) struct FetcherState {
     pub(in crate::receive) subscriptions_at_stop: Vec<Subscription>,
     /// The broker of this connection supports subscription identifiers and wildcards.
     pub(in crate::receive) can_fetch: bool,
-    /// The latest replay is a [`ReplayPlan::Renewal`], so a value with our mark is only an echo.
+    /// The latest replay is a [`ReplayPlan::Renewal`], so a retained message with our mark is only
+    /// an echo.
     pub(in crate::receive) skips_own_values: bool,
     /// The queued messages of a resumed session may still come before a SUBACK.
     pub(super) is_resuming: bool,
@@ -79,9 +83,10 @@ pub(in crate::receive) struct FetcherState {
     /// The fetches that are not over, by identifier.
     pub(super) fetches: BTreeMap<u32, Fetch>,
     pub(super) fetch_number: u8,
-    /// Each value of the running fetch gets a clone, see [`FetchedAckHandle`](super::fetching::FetchedAckHandle).
+    /// Each retained message of the running fetch gets a clone, see
+    /// [`FetchedAckHandle`](super::fetching::FetchedAckHandle).
     pub(in crate::receive) unsettled: Option<mpsc::Sender<()>>,
-    /// When the broker last began to send the values of a filter to all bindings.
+    /// When the broker last began to send the retained messages of a filter to all bindings.
     pub(in crate::receive) sent_to_all: BTreeMap<TopicFilter, Duration>,
     /// How many connections in a row have ended on a fetch that was not granted.
     pub(super) closes: usize,
@@ -91,7 +96,7 @@ pub(in crate::receive) struct FetcherState {
     pub(super) requested_at: Duration,
     /// How many fetches in a row have lost their PINGRESP.
     pub(super) stalls: u8,
-    /// How many fetches in a row have ended amid their values.
+    /// How many fetches in a row have ended amid their retained messages.
     pub(super) interruptions: u32,
     /// A fetch on this connection has taken longer than `SLOW_FETCH`.
     pub(in crate::receive) was_slow: bool,
@@ -135,7 +140,7 @@ impl ReplayPlan {
             }
         }
         if !(state.is_resuming && state.tracker.flag_is_proof()) {
-            // A broker may send the values before the SUBACK (MQTT 3.1.1 §3.8.4).
+            // A broker may send the retained messages before the SUBACK (MQTT 3.1.1 §3.8.4).
             state.tracker.begin(true, now);
         }
         handling
@@ -206,8 +211,9 @@ impl FetcherState {
         self.tracker.classify(message, now)
     }
 
-    /// Records a message that has only identifiers of fetches. If it is a value to forward, this
-    /// returns who gets it, and whether a known value of a two-way route is left out.
+    /// Records a message that has only identifiers of fetches. If it is a retained message to
+    /// forward, this returns who gets it, and whether a known retained message of a two-way route
+    /// is left out.
     pub(in crate::receive) fn fetched(
         &mut self,
         message: &Message,
