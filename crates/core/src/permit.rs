@@ -80,7 +80,7 @@ mod tests {
     };
 
     #[test]
-    fn i18_one_connects_until_it_has_to_go_and_writes_until_the_fence() {
+    fn i18_a_permit_allows_connecting_until_it_expires_and_writing_until_the_fence() {
         for (at, connects, writes) in [(9, true, true), (10, false, true), (12, false, false)] {
             let at = SECOND * at;
             assert_eq!(GRANTED.to_connect(at).is_some(), connects, "{at:?}");

@@ -316,7 +316,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_run_is_an_ordered_map(
+        fn a_seq_map_behaves_like_an_ordered_map(
             steps in prop::collection::vec((any::<bool>(), 0_u64..600), 0..2_000),
             // The scales make numbers that are too far apart for one chunk, or almost so.
             scale in prop::sample::select(vec![1_u64, 7_000_000, 40_000_000, 1 << 34]),

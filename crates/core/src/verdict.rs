@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn i03_what_a_pubrec_has_accepted_no_pubcomp_refuses() {
+    fn i03_a_pubcomp_cannot_refuse_a_message_that_a_pubrec_has_accepted() {
         for byte in 0..=u8::MAX {
             let code = ReasonCode::new(byte);
             let verdict = Verdict::of(AckPacket::PubComp, code);
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn i17_of_all_codes_one_says_takeover() {
+    fn i17_exactly_one_reason_code_means_takeover() {
         let taken = |byte: &u8| ReasonCode::new(*byte).rule().closing == DisconnectClass::TakenOver;
         assert_eq!((0..=u8::MAX).filter(taken).collect::<Vec<_>>(), [0x8E]);
     }

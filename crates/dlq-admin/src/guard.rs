@@ -180,7 +180,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_call_that_takes_too_long_is_no_defect() {
+    async fn a_call_that_times_out_gets_503_with_retry_after() {
         let routes = Router::new()
             .route("/", get(std::future::pending::<()>))
             .layer(from_fn(secure_response));

@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn the_description_is_written_down_as_it_is() {
+    fn the_committed_openapi_file_is_up_to_date() {
         let written = include_str!("../../../spec/openapi.yaml");
         assert!(
             serde_saphyr::from_str::<Value>(written).unwrap() == openapi(),

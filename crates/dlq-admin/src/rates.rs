@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rate_is_the_slope_over_the_last_looks() {
+    fn a_rate_is_computed_from_the_latest_samples() {
         let registry = Registry::new();
         let counter = |name: &str, labels: &[&str]| {
             let counter = IntCounterVec::new(Opts::new(name, "x"), labels).unwrap();

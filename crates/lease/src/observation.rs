@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_time_begins_anew_with_each_change() {
+    fn the_unchanged_time_restarts_with_each_change() {
         let second = Duration::from_secs(1);
         let mut observation = ObservedValue::new();
         assert_eq!(observation.last(second), None);

@@ -61,7 +61,7 @@ async fn a_stop_takes_five_seconds_at_most_however_long_the_grace_is() {
 }
 
 #[test]
-fn i18_a_keeper_whose_task_is_gone_permits_nothing_for_longer_than_it_did() {
+fn i18_a_permission_is_not_extended_after_the_keeper_task_has_ended() {
     let runtime = || {
         let mut builder = tokio::runtime::Builder::new_current_thread();
         builder.enable_time().start_paused(true).build().unwrap()

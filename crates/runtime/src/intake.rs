@@ -620,7 +620,7 @@ mod tests {
     }
 
     #[test]
-    fn a_covered_filter_is_not_asked_for_and_lends_its_qos() {
+    fn a_covered_filter_is_omitted_and_raises_the_qos_of_the_covering_one() {
         use QoS::{AtLeastOnce, AtMostOnce, ExactlyOnce};
         let one = route(&[("a/b", ExactlyOnce), ("c/+", AtMostOnce)]);
         let other = route(&[
@@ -635,7 +635,7 @@ mod tests {
     }
 
     #[test]
-    fn a_shared_subscription_stands_beside_an_ordinary_one() {
+    fn a_shared_subscription_is_not_merged_with_an_ordinary_one() {
         let one = route(&[
             ("$share/g/a/#", QoS::AtLeastOnce),
             ("a/#", QoS::AtLeastOnce),

@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn what_one_binding_leaves_is_never_acknowledged() {
+    fn a_message_that_one_binding_leaves_with_the_source_is_not_acknowledged() {
         let (counted, shares) = (Counted::default(), Arc::new(Semaphore::new(1)));
         let [a, b, c] = three(&counted, &shares);
         a.settled();

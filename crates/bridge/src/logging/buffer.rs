@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_hanging_reader_costs_counted_lines_and_audit_lines_go_last() {
+    fn a_hanging_log_reader_drops_and_counts_lines_and_audit_lines_are_dropped_last() {
         static COUNTERS: LogCounters = LogCounters::new();
         const LINES: u64 = 5_000;
         let (reader, writer) = io::pipe().unwrap();

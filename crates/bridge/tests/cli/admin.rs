@@ -6,7 +6,7 @@ use std::path::Path;
 use super::{bridge, folder_with, said};
 
 #[test]
-fn every_command_says_what_it_takes_and_what_its_exit_status_means() {
+fn the_help_of_every_command_explains_its_arguments_and_exit_status() {
     let mut all = String::new();
     for command in [
         "dead-letters",

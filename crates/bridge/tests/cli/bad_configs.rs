@@ -97,7 +97,7 @@ fn the_good_configuration_is_good() {
 }
 
 #[test]
-fn everything_that_is_wrong_is_said_at_once() {
+fn all_errors_are_reported_at_once() {
     let text = r#"bridge: { id: plant 7 }
 data_dri: /var/lib/bridge
 sessions:
@@ -117,7 +117,7 @@ monitor: { listen: localhost }
 }
 
 #[test]
-fn what_is_doubtful_is_a_warning() {
+fn a_questionable_setting_is_a_warning() {
     let text = with(
         r#"["sensors/#"]"#,
         r#"["sensors/#", "sensors/1", "sensors/#", " x", "alarms/*", "old/+"]

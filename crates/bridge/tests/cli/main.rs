@@ -84,7 +84,7 @@ fn folder_with(text: &str) -> tempfile::TempDir {
 }
 
 #[test]
-fn check_answers_people() {
+fn check_prints_text_for_people() {
     let folder = folder_with(TWO_ROUTES);
     let good = said(&bridge(folder.path(), &["check", "bridge.yaml"]));
     insta::assert_snapshot!(good, @r"
@@ -110,7 +110,7 @@ fn check_shows_the_budgets_and_the_outage_that_they_cover() {
 }
 
 #[test]
-fn check_answers_scripts() {
+fn check_prints_json_for_scripts() {
     let spoilt = TWO_ROUTES
         .replace("session: cloud, retain", "session: clod, retain")
         .replace("expect_every: 90s", "expect_every: 90")
@@ -175,7 +175,7 @@ fn explain_says_what_becomes_of_a_topic() {
 }
 
 #[test]
-fn explain_answers_scripts() {
+fn explain_prints_json_for_scripts() {
     let folder = folder_with(TWO_ROUTES);
     for (topic, snapshot) in [
         ("sensors/state", "explain_json"),
@@ -221,7 +221,7 @@ fn i25_a_bad_file_stops_the_start() {
 }
 
 #[test]
-fn what_stops_the_service_is_in_its_log() {
+fn the_reason_for_a_failed_start_is_logged() {
     let folder = folder_with(&TWO_ROUTES.replace("/var/lib/bridge", ".").replace(
         "topics: [\"alarms/#\"]",
         "topics: [\"alarms/#\", \"alarms/x\"]",
@@ -362,7 +362,7 @@ fn the_help_groups_the_commands_and_has_examples() {
 }
 
 #[test]
-fn the_version_is_the_crates() {
+fn the_version_is_that_of_the_crate() {
     let output = bridge(Path::new("/"), &["--version"]);
     let version = String::from_utf8(output.stdout).unwrap();
     assert_eq!(

@@ -276,7 +276,7 @@ async fn the_book_names_every_field_of_the_answers_to_scripts() {
 }
 
 #[tokio::test]
-async fn damage_is_told_with_its_place_and_what_was_there() {
+async fn damage_is_reported_with_its_position_and_the_lost_records() {
     let (folder, journal) = a_folder().await;
     journal.close();
     spoil(folder.path(), b"21.5");
@@ -291,7 +291,7 @@ async fn damage_is_told_with_its_place_and_what_was_there() {
 }
 
 #[tokio::test]
-async fn a_dead_letter_that_is_damaged_is_not_just_said_to_be_absent() {
+async fn a_damaged_dead_letter_is_not_reported_as_missing() {
     let (folder, journal) = a_folder().await;
     journal.close();
     spoil(folder.path(), b"line one");
@@ -318,7 +318,7 @@ async fn a_dead_letter_that_is_damaged_is_not_just_said_to_be_absent() {
 }
 
 #[tokio::test]
-async fn a_bridge_at_work_is_looked_at_and_not_disturbed() {
+async fn inspecting_the_folder_does_not_disturb_a_running_bridge() {
     let (folder, journal) = a_folder().await;
     for command in ["journal verify --data-dir data", "status --data-dir data"] {
         let args: Vec<&str> = command.split(' ').collect();
@@ -343,7 +343,7 @@ async fn a_bridge_at_work_is_looked_at_and_not_disturbed() {
 }
 
 #[test]
-fn a_folder_that_cannot_be_looked_into_is_exit_3() {
+fn an_unreadable_folder_gives_exit_status_3() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::create_dir(folder.path().join("empty")).unwrap();
     let answers = asked(
@@ -386,7 +386,7 @@ routes:
 }
 
 #[tokio::test]
-async fn what_is_missing_from_an_answer_is_said() {
+async fn the_output_for_a_damaged_journal_says_that_it_is_damaged() {
     let (folder, journal) = a_folder().await;
     journal.close();
     std::fs::remove_file(folder.path().join("data/journal/0000000000000001.log")).unwrap();
@@ -406,7 +406,7 @@ async fn what_is_missing_from_an_answer_is_said() {
 }
 
 #[tokio::test]
-async fn an_answer_that_cannot_be_written_is_not_taken_for_damage() {
+async fn a_failure_to_write_the_output_is_not_reported_as_damage() {
     let (folder, journal) = a_folder().await;
     journal.close();
     let id = id(20).to_string();

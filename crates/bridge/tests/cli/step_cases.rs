@@ -206,7 +206,7 @@ fn a_backlog_is_sampled_by_the_times_of_its_readings() {
 }
 
 #[test]
-fn the_clearing_of_a_retained_value_calls_no_webhook_and_clears_no_alarm() {
+fn the_clearing_of_a_retained_message_calls_no_webhook_and_clears_no_alarm() {
     let clear = ["payload: '', retain: true"];
     let output = check(
         "steps: [filter: .t > 1]",

@@ -27,7 +27,7 @@ async fn topics_of(client: &mut RawClient, count: usize) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn the_night_call_from_the_command_line() {
+async fn an_operator_resolves_an_incident_from_the_command_line() {
     let site = Site::plain().await;
     let mut subscriber = subscriber(site.destination.port()).await;
     let ids = site.refused(&["bad/1", "bad/2", "worse/\u{202e}x"]).await;
@@ -171,7 +171,7 @@ async fn a_large_redrive_is_a_job_that_is_followed_to_its_end() {
 }
 
 #[tokio::test]
-async fn who_stops_watching_a_job_does_not_stop_it() {
+async fn a_job_continues_when_the_command_stops_watching_it() {
     const MANY: usize = 1_010;
     let section = |port| format!("admin: {{ listen: \"127.0.0.1:{port}\", token_file: token }}");
     let site = Site::start_with(section, |config| {
@@ -239,7 +239,7 @@ async fn who_stops_watching_a_job_does_not_stop_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_terminal_is_asked_whether_a_delete_is_meant() {
+async fn a_delete_asks_for_confirmation_on_a_terminal() {
     let site = Site::plain().await;
     site.refused(&["bad/1"]).await;
     let config = site.installation.config_path();
@@ -293,7 +293,7 @@ async fn a_binding_is_paused_and_a_test_message_waits_until_it_is_resumed() {
 }
 
 #[tokio::test]
-async fn who_cannot_ask_is_told_why_and_the_token_never() {
+async fn a_failed_request_is_explained_without_showing_the_token() {
     let mut site = Site::plain().await;
     let url = site.url();
     let config = site.installation.config_path();
@@ -372,7 +372,7 @@ async fn who_cannot_ask_is_told_why_and_the_token_never() {
 }
 
 #[tokio::test]
-async fn a_listener_of_its_own_authority_is_trusted_when_that_is_said() {
+async fn a_listener_with_a_private_ca_is_trusted_if_that_ca_is_given() {
     let authority = CertificateAuthority::new();
     let server = authority.server();
     let site = Site::start(|port| {

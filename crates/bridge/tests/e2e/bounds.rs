@@ -24,7 +24,7 @@ fn peak_memory(bridge: &BridgeProcess) -> u64 {
 // 300 MiB.
 #[tokio::test(flavor = "multi_thread", worker_threads = 3)]
 #[ignore = "long suite: it measures memory"]
-async fn a_source_that_sends_more_than_it_may_is_held_back_and_all_crosses() {
+async fn a_source_that_exceeds_its_window_is_slowed_down_and_all_messages_arrive() {
     const MESSAGES: u16 = 300;
     const MIB: usize = 1 << 20;
     let sent = Arc::new(AtomicU16::new(0));

@@ -67,7 +67,7 @@ async fn a_check_asks_the_brokers_and_says_what_to_change_there() {
 }
 
 #[tokio::test]
-async fn a_circle_that_no_single_file_shows_comes_to_an_end() {
+async fn a_message_loop_across_several_bridges_ends() {
     let [east, west] = [Mosquitto::start().await, Mosquitto::start().await];
     let mut subscriber = subscriber(east.port()).await;
     let mut bridges = Vec::new();

@@ -142,7 +142,7 @@ async fn long_and_unusual_topics_cross() {
 }
 
 #[tokio::test]
-async fn the_same_message_again_and_again_is_as_many_messages() {
+async fn identical_messages_are_each_delivered() {
     let sent = vec![RawPublish::new("beat", "ten bytes!"); 12];
     assert_eq!(cross(&sent).await.len(), 12);
 }

@@ -126,7 +126,7 @@ async fn each_of_a_pair_tells_its_role_and_who_holds_the_lease() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_standby_says_what_it_cannot_do_for_the_pair() {
+async fn a_standby_explains_which_requests_it_cannot_serve() {
     let pair = Pair::with_lease(Store::file(), Destination::OfEach, LONG_TTL).await;
     let standby = pair.active().await.other();
     for (order, code, words) in [
@@ -353,7 +353,7 @@ async fn a_store_that_is_not_there_at_the_start_is_waited_for() {
 
 /// At a normal stop, the other replica gets the lease at once.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn i18_at_a_stop_in_order_the_standby_takes_over_at_once() {
+async fn i18_after_a_graceful_stop_the_standby_takes_over_at_once() {
     // With this long lease, the test fails if the standby has to wait until the lease ends.
     let mut pair = Pair::with_lease(Store::file(), Destination::Exclusive, LONG_TTL).await;
     let active = pair.active().await;

@@ -77,7 +77,7 @@ async fn i13_full_dead_letters_keep_the_first_and_count_what_they_discard() {
 }
 
 #[tokio::test]
-async fn i13_full_dead_letters_that_hold_keep_all_and_acknowledge_nothing_for_it() {
+async fn i13_full_dead_letters_with_policy_hold_discard_nothing_and_do_not_acknowledge() {
     let mut judged = overflowing("hold").await;
     wait_for("two are kept and three are held", TIMEOUT, async || {
         let metrics = judged.bridge.metrics().await;

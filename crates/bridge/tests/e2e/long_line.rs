@@ -10,7 +10,7 @@ use crate::setup::{BRIDGE, TIMEOUT, publish, until_drained, until_queued};
 
 #[tokio::test]
 #[ignore = "long suite: it measures the time of a reconnect"]
-async fn a_backlog_crosses_a_long_line_that_is_cut_ten_times() {
+async fn a_backlog_crosses_a_high_latency_link_that_is_cut_ten_times() {
     const BACKLOG: u64 = 500;
     const WINDOW: u64 = 20;
     const CUTS: u64 = 10;

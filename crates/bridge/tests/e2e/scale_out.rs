@@ -361,18 +361,18 @@ async fn replicas_go_over_to_another_file_and_roll_and_nothing_is_lost() {
 
 #[tokio::test]
 #[ignore = "long suite: it keeps three replicas under load"]
-async fn a_replica_that_is_stopped_in_order_loses_nothing_of_a_session_that_is_not_kept() {
+async fn a_graceful_stop_of_a_replica_with_an_ephemeral_session_loses_nothing() {
     one_of_three_is_stopped_amid("store_and_forward", "", false).await;
 }
 
 #[tokio::test]
 #[ignore = "long suite: it keeps three replicas under load"]
-async fn nor_does_one_with_a_small_queue() {
+async fn a_graceful_stop_of_a_replica_with_a_small_queue_loses_nothing() {
     one_of_three_is_stopped_amid("store_and_forward", "max_entries: 100", false).await;
 }
 
 #[tokio::test]
 #[ignore = "long suite: it keeps three replicas under load"]
-async fn nor_does_one_that_keeps_all_of_it() {
+async fn a_graceful_stop_of_a_replica_in_outbox_mode_loses_nothing() {
     one_of_three_is_stopped_amid("outbox", "", true).await;
 }

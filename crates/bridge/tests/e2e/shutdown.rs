@@ -40,12 +40,12 @@ async fn ends_in_good_order(signal: impl Fn(&BridgeProcess)) {
 }
 
 #[tokio::test]
-async fn sigterm_ends_the_service_in_good_order() {
+async fn sigterm_ends_the_service_gracefully() {
     ends_in_good_order(BridgeProcess::sigterm).await;
 }
 
 #[tokio::test]
-async fn sigint_ends_the_service_in_good_order() {
+async fn sigint_ends_the_service_gracefully() {
     ends_in_good_order(BridgeProcess::sigint).await;
 }
 
@@ -147,7 +147,7 @@ fn message(number: u64) -> RawPublish {
 }
 
 #[tokio::test]
-async fn what_is_under_way_settles_before_the_end_and_the_rest_stays_at_the_source() {
+async fn messages_in_flight_settle_before_the_stop_and_the_rest_stay_at_the_source() {
     let mut busy = Busy::start("20s").await;
     busy.bridge.sigterm();
     wait_for("readiness falls", TIMEOUT, async || {

@@ -174,7 +174,7 @@ async fn ready_is_said_after_the_broker_has_granted_the_subscriptions() {
 }
 
 #[tokio::test]
-async fn a_source_that_has_forgotten_us_is_subscribed_again_and_that_is_counted() {
+async fn a_lost_source_session_is_subscribed_again_and_counted() {
     const LOST: &str = "bridge_session_lost_total";
     let source = Mosquitto::start().await;
     let mut line = Line::between(source, Mosquitto::start().await, |config| config).await;
@@ -205,7 +205,7 @@ async fn a_source_that_has_forgotten_us_is_subscribed_again_and_that_is_counted(
 }
 
 #[tokio::test]
-async fn everything_is_not_what_a_broker_says_of_itself() {
+async fn wildcard_filters_do_not_forward_sys_topics() {
     for filter in ["#", "$share/g/#", "+/#"] {
         let source = Mosquitto::builder()
             .config_line("sys_interval 1")
@@ -244,7 +244,7 @@ async fn everything_is_not_what_a_broker_says_of_itself() {
 }
 
 #[tokio::test]
-async fn a_broker_that_sends_it_all_the_same_is_acknowledged_and_nothing_is_forwarded() {
+async fn unrequested_dollar_topics_are_acknowledged_and_not_forwarded() {
     let sent = [
         RawPublish::new("$SYS/broker/uptime", "1").id(1),
         RawPublish::new("$internal", "2").id(2),
@@ -274,7 +274,7 @@ fn publish_bytes(id: u16, topic: &[u8], payload: &[u8]) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn a_topic_that_is_none_is_set_aside_and_what_is_behind_it_crosses() {
+async fn a_message_with_an_invalid_topic_is_discarded_and_later_ones_arrive() {
     const INVALID: &str = r#"bridge_session_dropped_total{reason="invalid_topic"}"#;
     const BROKEN: [&[u8]; 6] = [
         b"nul\0nul",

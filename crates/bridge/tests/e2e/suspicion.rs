@@ -16,7 +16,7 @@ fn closing_on_bad() -> Behaviour {
 }
 
 #[tokio::test]
-async fn i06_live_what_a_broker_of_either_version_closes_on_is_found_out_and_the_rest_flows() {
+async fn i06_live_messages_that_close_the_connection_are_identified_on_both_mqtt_versions() {
     for protocol in ["3.1.1", "5"] {
         let judged = Judged::start(closing_on_bad(), |config| {
             config.cloud(format!("protocol: \"{protocol}\""))

@@ -33,7 +33,7 @@ fn letter<'a>(list: &'a Value, topic: &str) -> &'a Value {
 }
 
 #[tokio::test]
-async fn the_commands_tell_the_whole_story_of_what_was_refused() {
+async fn the_commands_show_all_details_of_refused_messages() {
     let mut judged = Judged::start(explaining(), |config| {
         config.binding("deferred: { window: 1s, retry_interval: 1s }")
     })

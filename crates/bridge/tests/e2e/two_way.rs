@@ -332,7 +332,7 @@ async fn i33_a_reload_to_both_directions_loses_no_message_of_a_busy_topic() {
 }
 
 #[tokio::test]
-async fn retained_values_do_not_go_back_after_a_reconnect() {
+async fn retained_messages_do_not_go_back_after_a_reconnect() {
     for protocol in PROTOCOLS {
         for mode in ["ephemeral", "persistent"] {
             let case = format!("{protocol}, session_mode: {mode}{NO_RESTORE}");
@@ -740,7 +740,7 @@ async fn messages_that_waited_for_other_subscriptions_are_not_lost() {
 }
 
 #[tokio::test]
-async fn a_reload_that_adds_an_overlapping_route_gives_it_the_retained_value_and_one_copy() {
+async fn a_reload_that_adds_an_overlapping_route_gives_it_the_retained_message_and_one_copy() {
     let alarms = route("alarms", "xyz/+/alarm", 1, "all/");
     let value = (PLANT, RawPublish::new("xyz/line1/alarm", "kept"));
     let mut site = Site::with_retained("protocol: 5", &alarms, [value]).await;
@@ -786,7 +786,7 @@ async fn without_subscription_identifiers_the_log_warns_and_nothing_is_lost() {
 }
 
 #[tokio::test]
-async fn a_new_filter_that_another_route_covers_gets_its_retained_value() {
+async fn a_new_filter_that_another_route_covers_gets_its_retained_message() {
     let routes = |filters| {
         [
             route("wide", "xyz/#", 1, ""),

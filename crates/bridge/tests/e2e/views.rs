@@ -125,7 +125,7 @@ async fn i12_idle_held_and_blocked_differ_in_every_view() {
 }
 
 #[tokio::test]
-async fn i12_what_is_deferred_or_given_up_does_not_block() {
+async fn i12_deferred_messages_and_dead_letters_do_not_block_the_queue() {
     let grant = Grant::default();
     let behaviour = grant.withholding(0x87, |message| message.topic == "denied");
     let mut judged = Judged::start(behaviour, |config| config).await;

@@ -317,7 +317,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_duration_is_as_exact_as_its_size_asks_for() {
+    fn the_precision_of_a_duration_depends_on_its_length() {
         for (micros, text) in [
             (400, "0.4 ms"),
             (40_000, "40 ms"),

@@ -49,7 +49,7 @@ mod tests {
     const MS: Duration = Duration::from_millis(1);
 
     #[test]
-    fn a_binding_at_which_nothing_moves_is_tried_more_and_more_seldom() {
+    fn a_stalled_binding_is_retried_with_growing_delays() {
         let mut timeout = StallTimer::default();
         let waits = [(); 8].map(|()| timeout.is_held_up(START).unwrap().as_millis());
         assert_eq!(waits, [100, 200, 400, 800, 1_600, 3_200, 5_000, 5_000]);
@@ -58,7 +58,7 @@ mod tests {
     }
 
     #[test]
-    fn the_stall_timeout_is_counted_from_when_something_moved_last_and_ends() {
+    fn the_stall_timeout_counts_from_the_last_progress() {
         let mut timeout = StallTimer::default();
         assert!(timeout.is_held_up(START).is_some());
         let almost = (START + STALL_TIMEOUT).saturating_sub(MS);
@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn a_queue_that_is_always_long_is_lengthened_now_and_then() {
+    fn a_job_waits_only_a_limited_time_for_a_long_queue() {
         let mut timeout = StallTimer::default();
         assert_eq!(timeout.is_behind(START), Some(POLL_INTERVAL));
         let almost = (START + MAX_BACKLOG_WAIT).saturating_sub(MS);

@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn one_too_many_ends_the_one_that_was_used_the_longest_ago() {
+    fn at_the_session_limit_the_least_recently_used_session_ends() {
         let mut sessions = PageSessions::default();
         let token = token();
         let id = |n: usize| PageSessionId::of(&n.to_string());

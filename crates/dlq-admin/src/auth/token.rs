@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_is_itself_and_shows_nothing_of_itself() {
+    fn a_token_matches_only_its_exact_text_and_debug_hides_it() {
         let text = "correct-horse-battery";
         let token = Token::parse(text).unwrap();
         assert!(token.is(text));

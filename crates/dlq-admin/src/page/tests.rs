@@ -88,7 +88,7 @@ fn the_files_of_the_page_are_whole() {
 }
 
 #[test]
-fn a_browser_that_has_it_is_told_so() {
+fn a_cached_file_is_answered_with_not_modified() {
     let [asset, other, ..] = ASSETS;
     let own = tag(asset.content);
     assert_ne!(own, tag(other.content));

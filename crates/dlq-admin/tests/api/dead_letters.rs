@@ -112,7 +112,7 @@ async fn a_filter_narrows_the_list_down() {
 }
 
 #[tokio::test]
-async fn one_is_shown_whole_and_that_is_in_the_audit_log() {
+async fn a_dead_letter_is_shown_in_full_and_the_access_is_audited() {
     let fixture = with_dead_letters(&[("a/1", "<img onerror=x>"), ("a/2", "ü")]).await;
     let ids = ids(&fixture).await;
     let path = format!("/api/v1/dead-letters/{}", ids[0]);
@@ -150,7 +150,7 @@ async fn one_is_shown_whole_and_that_is_in_the_audit_log() {
 }
 
 #[tokio::test]
-async fn an_export_has_a_line_for_each() {
+async fn an_export_has_one_line_per_dead_letter() {
     let messages: Vec<_> = (0..250)
         .map(|n| (format!("t/{n}"), n.to_string()))
         .collect();
@@ -178,7 +178,7 @@ async fn an_export_has_a_line_for_each() {
 }
 
 #[tokio::test]
-async fn what_is_deleted_is_gone_and_everything_needs_a_confirmation() {
+async fn deleted_dead_letters_are_gone_and_deleting_all_needs_a_confirmation() {
     let fixture = with_dead_letters(&[("a", "1"), ("b", "2"), ("c", "3"), ("d", "4")]).await;
     let ids = ids(&fixture).await;
     let path = "/api/v1/dead-letters/delete";
@@ -219,7 +219,7 @@ async fn what_is_deleted_is_gone_and_everything_needs_a_confirmation() {
 }
 
 #[tokio::test]
-async fn what_is_meant_has_to_be_clear() {
+async fn an_invalid_or_ambiguous_selection_gets_422() {
     let fixture = Fixture::start().await;
     let many = json!({ "ids": vec!["telemetry~two~1"; 10_001] }).to_string();
     for (body, field) in [

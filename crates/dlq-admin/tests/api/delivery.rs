@@ -100,7 +100,7 @@ async fn a_test_message_that_no_binding_could_publish_is_refused_at_once() {
 }
 
 #[tokio::test]
-async fn what_is_no_test_message_is_said() {
+async fn an_invalid_test_message_is_refused_with_the_reason() {
     let fixture = Fixture::start().await;
     for (body, field) in [
         ("{\"topic\": \"a/#\"}", "topic"),

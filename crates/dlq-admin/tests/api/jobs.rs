@@ -65,7 +65,7 @@ async fn a_job_moves_all_that_its_filter_takes_and_tells_how_far_it_is() {
 }
 
 #[tokio::test]
-async fn what_makes_no_job_is_said() {
+async fn an_invalid_job_request_is_refused_with_the_reason() {
     let fixture = Fixture::start().await;
     for (body, field) in [
         ("{\"ids\": [\"a~b~1\"], \"job\": true}", "ids"),

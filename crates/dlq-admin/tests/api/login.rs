@@ -128,7 +128,7 @@ async fn a_page_logs_in_is_known_by_its_cookie_and_logs_out() {
 }
 
 #[tokio::test]
-async fn a_token_file_that_is_renewed_changes_what_opens() {
+async fn a_changed_token_file_changes_the_accepted_token() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("token");
     std::fs::write(&path, "the-first-token-of-all\n").unwrap();

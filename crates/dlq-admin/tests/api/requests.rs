@@ -8,7 +8,7 @@ use tokio::net::TcpStream;
 use crate::fixture::{Fixture, TOKEN, problem};
 
 #[tokio::test]
-async fn i25_what_is_wrong_with_a_request_is_said() {
+async fn i25_an_invalid_request_is_refused_with_the_reason() {
     let fixture = Fixture::start().await;
     let nothing = fixture.ask("GET", "/api/v1/nothing").await;
     problem(&nothing, 404, "not-found");
@@ -74,7 +74,7 @@ async fn i25_what_is_wrong_with_a_request_is_said() {
 }
 
 #[tokio::test]
-async fn every_answer_has_the_headers_of_safety() {
+async fn every_response_has_the_security_headers() {
     let fixture = Fixture::start().await;
     for response in [
         fixture.ask("GET", "/api/v1/bridge").await,
@@ -99,7 +99,7 @@ async fn every_answer_has_the_headers_of_safety() {
 }
 
 #[tokio::test]
-async fn the_page_is_open_to_all_and_what_it_shows_is_not() {
+async fn the_page_needs_no_login_but_its_data_does() {
     let fixture = Fixture::start().await;
     let page = fixture.anonymous("GET", "/").await;
     assert_eq!(page.status, 200);
@@ -132,7 +132,7 @@ async fn the_page_is_open_to_all_and_what_it_shows_is_not() {
 }
 
 #[tokio::test]
-async fn i25_a_defect_is_an_answer_that_gives_nothing_away() {
+async fn i25_an_internal_error_reveals_no_details() {
     let fixture = Fixture::start().await;
     fixture.has_a_defect(true);
     let response = fixture.ask("GET", "/api/v1/bridge").await;
@@ -224,7 +224,7 @@ async fn a_stop_does_not_wait_for_a_body_that_comes_slowly() {
 }
 
 #[tokio::test]
-async fn i25_what_is_no_http_ends_nothing_but_its_connection() {
+async fn i25_invalid_http_closes_only_its_own_connection() {
     let fixture = Fixture::start().await;
     let long = format!("GET /{} HTTP/1.1\r\nhost: x\r\n\r\n", "x".repeat(100_000));
     for request in [

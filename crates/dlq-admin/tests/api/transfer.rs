@@ -60,7 +60,7 @@ async fn what_was_exported_and_deleted_is_imported_again() {
 }
 
 #[tokio::test]
-async fn i23_an_import_that_is_not_kept_is_told_and_one_that_is_not_understood_keeps_nothing() {
+async fn i23_an_import_reports_rejected_entries_and_a_malformed_one_stores_nothing() {
     let fixture = with_dead_letters(&[("a", "1")]).await;
     let line = exported(&fixture).await;
     let elsewhere = line.replace("\"binding\":\"two\"", "\"binding\":\"gone\"");
@@ -107,7 +107,7 @@ async fn i23_an_import_that_is_not_kept_is_told_and_one_that_is_not_understood_k
 }
 
 #[tokio::test]
-async fn i23_a_line_in_the_place_of_an_entry_that_could_not_be_read_is_told_and_the_rest_is_kept() {
+async fn i23_an_import_reports_the_placeholder_of_an_unreadable_entry_and_stores_the_rest() {
     let fixture = with_dead_letters(&[("a", "1")]).await;
     let line = exported(&fixture).await;
     let lost = "{\"id\":\"telemetry~two~7\",\"unreadable\":true}";

@@ -67,7 +67,7 @@ fn i18_the_lease_counts_from_before_the_request_was_sent() {
 }
 
 #[test]
-fn i18_what_is_not_renewed_in_time_steps_down_and_is_asked_for_again_at_the_fence() {
+fn i18_a_holder_that_cannot_renew_steps_down_and_requests_the_lease_again_at_the_fence() {
     let mut lease_state = active();
     assert!(lease_state.next(ms(300)).is_some());
     lease_state.answered(
@@ -186,7 +186,7 @@ proptest! {
     /// The simulated faults: requests arrive late, get lost, or take effect after the keeper gave
     /// them up; answers get lost; processes are halted; clocks run at different speeds.
     #[test]
-    fn i18_never_two_that_may_write_whatever_happens_to_them(
+    fn i18_two_replicas_never_have_write_permission_at_once(
         seed in any::<u64>(),
         keepers in 2_usize..=3,
         by_database in any::<bool>(),
@@ -202,7 +202,7 @@ proptest! {
     }
 
     #[test]
-    fn i18_when_all_is_well_again_one_is_active_within_the_ttl_and_a_look(
+    fn i18_after_the_faults_end_a_replica_is_active_within_the_ttl_and_one_poll(
         seed in any::<u64>(),
         keepers in 1_usize..=3,
         by_database in any::<bool>(),

@@ -128,7 +128,7 @@ async fn a_folder_that_is_missing_is_said_with_the_remedy_and_works_once_it_is_t
 }
 
 #[tokio::test]
-async fn a_place_where_no_file_can_be_is_said() {
+async fn an_unusable_lease_path_is_reported() {
     let folder = FileBackend::new();
     let a = LeaseCandidate::new(&folder, "plant-7");
     let mut b = LeaseCandidate::new(&folder, "plant-7");

@@ -134,7 +134,7 @@ async fn a_user_that_may_create_nothing_needs_the_table_and_three_rights() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn i18_a_database_whose_clock_jumps_takes_the_lease_from_nobody_who_was_seen_renewing() {
+async fn i18_a_clock_jump_of_the_database_does_not_take_the_lease_from_a_renewing_holder() {
     let server = Postgres::start().await;
     let place = PostgresBackend::of(&server);
     let clock = clock();
@@ -155,7 +155,7 @@ async fn i18_a_database_whose_clock_jumps_takes_the_lease_from_nobody_who_was_se
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_lease_that_ran_out_while_nobody_looked_is_had_at_the_first_look() {
+async fn an_expired_lease_is_acquired_at_the_first_attempt() {
     let server = Postgres::start().await;
     let place = PostgresBackend::of(&server);
     let first = LeaseCandidate::for_long(&place, "plant-7")
@@ -192,7 +192,7 @@ async fn a_deleted_row_is_not_written_again_under_its_holder() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn i18_a_deleted_row_is_not_written_at_once_by_who_looks_for_the_first_time() {
+async fn i18_a_new_candidate_waits_before_it_recreates_a_deleted_row() {
     let server = Postgres::start().await;
     let place = PostgresBackend::of(&server);
     let a = LeaseCandidate::for_long(&place, "plant-7");
@@ -206,7 +206,7 @@ async fn i18_a_deleted_row_is_not_written_at_once_by_who_looks_for_the_first_tim
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn i18_a_dropped_table_is_made_without_a_lease_by_who_has_looked_before() {
+async fn i18_a_known_candidate_recreates_a_dropped_table_but_waits_for_the_lease() {
     let server = Postgres::start().await;
     let place = PostgresBackend::of(&server);
     let clock = clock();
@@ -371,7 +371,7 @@ async fn the_lease_survives_a_stop_a_crash_and_a_hang_of_the_database() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long suite: it waits for most of a real lease"]
-async fn i18_what_the_synchronous_standby_does_not_have_is_never_said_to_be_done() {
+async fn i18_a_write_succeeds_only_when_the_synchronous_standby_has_it() {
     for weak in ["off", "local"] {
         waits_for_the_synchronous_standby(weak).await;
     }
@@ -413,8 +413,7 @@ async fn waits_for_the_synchronous_standby(weak: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long suite: it measures how long a silent host is tried"]
-async fn of_several_hosts_a_silent_one_costs_its_share_and_one_that_cannot_be_written_is_passed_by()
-{
+async fn a_silent_host_uses_only_its_share_of_the_timeout_and_a_read_only_host_is_skipped() {
     let server = Postgres::start().await;
     // This host accepts connections, like the kernel for a process that hangs, but never answers.
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();

@@ -179,7 +179,7 @@ async fn witness(
 }
 
 #[tokio::test(start_paused = true)]
-async fn i18_who_loses_its_line_to_the_store_steps_down_before_another_is_active() {
+async fn i18_a_replica_that_loses_the_store_steps_down_before_another_is_active() {
     let folder = FileBackend::new();
     let settings = LeaseSettings::default();
     let rivals = Rivals::start(&folder, 3, settings);
@@ -216,7 +216,7 @@ async fn i18_who_loses_its_line_to_the_store_steps_down_before_another_is_active
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_stop_in_order_hands_the_lease_over_at_once() {
+async fn a_graceful_stop_hands_the_lease_over_at_once() {
     let folder = FileBackend::new();
     let rivals = Rivals::start(&folder, 2, LeaseSettings::default());
     let first = rivals.one_is_active().await;
@@ -238,7 +238,7 @@ async fn a_stop_in_order_hands_the_lease_over_at_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_stop_in_order_does_not_wait_for_a_store_that_is_away() {
+async fn a_graceful_stop_does_not_wait_for_an_unavailable_store() {
     let folder = FileBackend::new();
     let rivals = Rivals::start(&folder, 2, settings());
     let first = rivals.one_is_active().await;

@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn a_journal_that_is_not_there_or_is_anothers_is_not_usable() {
+    fn a_missing_journal_or_one_of_another_user_is_not_usable() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("lock");
         let usable = |folder: &Path| super::check_usable(&folder.join("lock"), folder);
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn looking_who_holds_a_folder_takes_nothing() {
+    fn checking_the_lock_holder_does_not_keep_the_lock() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("lock");
         assert_eq!(holder(&path), LockHolder::Nobody);

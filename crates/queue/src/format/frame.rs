@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn a_front_makes_a_frame_of_what_is_behind_it() {
+    fn a_header_written_before_an_existing_body_gives_a_valid_frame() {
         for body in [&b""[..], b"hello", &[7; 3000]] {
             let mut whole = Vec::new();
             append(&mut whole, &salt(1), 7, RecordKind::Gap, false, |out| {
@@ -306,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn a_frame_of_another_segment_is_none_here() {
+    fn a_frame_of_another_segment_is_rejected() {
         let bytes = frame(&salt(1), 7, b"hello");
         assert_eq!(parse(&bytes, &salt(2)), None);
     }

@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn a_newer_format_is_told_from_damage() {
+    fn a_newer_format_is_distinguished_from_damage() {
         let header = SegmentHeader {
             first_seq: 1,
             salt: Salt::new([7; 16]),

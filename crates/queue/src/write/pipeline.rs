@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_follows_a_failure_before_it_was_taken_back() {
+    fn no_batch_is_written_after_a_failure_until_the_next_one_is_taken_back() {
         let mut stages = at_the_disk();
         stages.complete(batch(100), AppendResult::Truncated(StoreError::Closed));
         assert!(stages.next.is_none() && !stages.in_flight);

@@ -248,7 +248,7 @@ fn i21_of_two_redrives_at_once_exactly_one_moves_the_entry() {
 }
 
 #[test]
-fn a_settle_behind_a_move_takes_its_turn() {
+fn a_settle_is_applied_after_a_pending_move() {
     let folder = tempfile::tempdir().unwrap();
     let key = binding("r/a");
     let (journal, _) = open(folder.path());

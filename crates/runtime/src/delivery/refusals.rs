@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_told_is_the_latest_refusal_and_how_long_they_have_come() {
+    fn refusals_keep_the_latest_reason_and_the_time_of_the_first() {
         let at = Timestamp::from_millis;
         let reason = |code| Reason::Broker(ReasonCode::new(code));
         let first = Refusals::with_refusal(None, reason(0x97), None, at(5), at(6));

@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn i06_after_a_close_one_message_goes_and_twice_as_many_after_each_accepted() {
+    fn i06_after_a_close_the_session_sends_one_message_and_doubles_the_limit_with_each_success() {
         let (mut one, mut other) = two();
         assert_eq!(
             (one.begin(NOW), other.begin(NOW)),

@@ -38,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_of_one_topic_in_one_millisecond_get_rising_times() {
+    fn retained_messages_of_one_topic_in_one_millisecond_get_rising_times() {
         let mut order = RetainedOrder::default();
         let arrivals = [("a", 5), ("a", 5), ("b", 5), ("a", 5), ("a", 6), ("a", 20)];
         let times = arrivals.map(|(topic, at)| {

@@ -267,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn i08_four_seconds_in_the_queue_leave_six_of_ten() {
+    fn i08_the_time_in_the_queue_is_subtracted_from_the_expiry_interval() {
         let out = map(&stored(Some(10)), &binding(), 4_000).unwrap();
         assert_eq!(out.properties.message_expiry, Some(6));
         assert_eq!(
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_passes_so_many_bridges_and_no_more() {
+    fn a_message_passes_at_most_max_hops_bridges() {
         let mut spec = binding();
         let mut message = stored(None);
         let pair = |name: &str, value: &str| (name.to_owned(), value.to_owned());

@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_that_came_before_the_clock_was_corrected_is_as_old_as_it_is() {
+    fn a_clock_correction_does_not_change_the_age_of_a_message() {
         let second = Duration::from_secs(1);
         let mut ages = AgeTracker::new(at(100 * HOUR, second));
         let received = Timestamp::default().after(100 * HOUR + 2 * second);

@@ -311,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tap_of_ends_shows_all_of_them_and_what_waits_when_it_closes() {
+    fn a_tap_of_outcomes_shows_all_of_them_and_can_be_emptied_after_closing() {
         let taps = Taps::default();
         let mut tap = taps.tap_outcomes(100).unwrap();
         for _ in 0..101 {
@@ -328,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tap_has_to_be_closed_before_there_are_too_many() {
+    fn the_number_of_open_taps_is_limited() {
         let taps = Taps::default();
         let open = || taps.open(TapFilter::default(), 1);
         let mut opened: Vec<_> = (0..MAX_OPEN).map(|_| open().unwrap()).collect();
@@ -338,7 +338,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tap_shows_what_it_was_asked_for_and_closes_when_nobody_looks() {
+    fn a_tap_applies_its_filter_and_closes_when_its_receiver_is_dropped() {
         let taps = Taps::default();
         let filter = TapFilter {
             topics: TopicSearch {

@@ -64,7 +64,7 @@ async fn drop_oldest_holds_its_limit_from_the_first_moment() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_store_that_fails_holds_everything_in_order_and_acknowledges_nothing() {
+async fn while_the_store_fails_messages_wait_in_order_and_are_not_acknowledged() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive_many(5, "t");
     fixture.acknowledges(5).await;
@@ -84,7 +84,7 @@ async fn a_store_that_fails_holds_everything_in_order_and_acknowledges_nothing()
 }
 
 #[tokio::test(start_paused = true)]
-async fn i20_a_dead_letter_that_cannot_be_written_is_held_until_it_can() {
+async fn i20_a_dead_letter_waits_in_memory_until_it_can_be_written() {
     use crate::fixture::SinkReply;
     for queued in [false, true] {
         let fixture = Setup::new(DeliveryMode::StoreAndForward).start();

@@ -25,7 +25,7 @@ async fn after_an_outage(waiting: usize, order: CatchUpOrder) -> Fixture {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_has_waited_goes_at_its_rate_and_in_its_order() {
+async fn a_backlog_is_sent_in_order_at_the_catch_up_rate() {
     let fixture = after_an_outage(100, CatchUpOrder::OldestFirst).await;
     let accepted = || fixture.sink().accepted().len();
     // A message is sent every 20 ms. Wait 10 ms, so that each check falls between two messages.
@@ -43,7 +43,7 @@ async fn what_has_waited_goes_at_its_rate_and_in_its_order() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_arrives_need_not_wait_for_what_has_waited_but_a_retained_value_does() {
+async fn with_live_first_new_messages_pass_the_backlog_unless_they_are_retained() {
     let fixture = after_an_outage(20, CatchUpOrder::LiveFirst).await;
     wait_until("the first", || !fixture.sink().accepted().is_empty()).await;
     fixture.source.arrive_many(5, "t");

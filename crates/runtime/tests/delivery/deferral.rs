@@ -57,7 +57,7 @@ async fn i02_behind_a_refused_head_8404_messages_arrive_in_the_same_pass() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i10_of_an_upgrade_that_is_granted_four_minutes_later_all_283_messages_arrive() {
+async fn i10_all_283_deferred_messages_arrive_when_the_acl_allows_them_four_minutes_later() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     let denied = deny(&fixture);
     for n in 0..2_830 {
@@ -90,7 +90,7 @@ async fn i10_of_an_upgrade_that_is_granted_four_minutes_later_all_283_messages_a
 }
 
 #[tokio::test(start_paused = true)]
-async fn i10_later_messages_of_a_deferred_topic_line_up_from_the_queue_and_live_ones_never_do() {
+async fn i10_queued_messages_wait_behind_a_deferred_topic_but_live_ones_do_not() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .stopped_clock()
         .start();
@@ -219,7 +219,7 @@ async fn i10_the_window_survives_a_restart_and_an_outage_gives_up_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i10_a_restart_within_the_window_goes_on_with_it() {
+async fn i10_the_retry_window_continues_after_a_restart() {
     let clock = Arc::new(TokioClock::new());
     let fixture = Setup::new(DeliveryMode::Outbox).clock(&clock).start();
     deny(&fixture);
@@ -251,7 +251,7 @@ async fn i10_a_restart_within_the_window_goes_on_with_it() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i08_after_a_recovery_the_retained_value_is_the_newest_payload() {
+async fn i08_after_a_recovery_the_retained_message_is_the_newest_payload() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     // The access rules change during the window, so newer messages are accepted first.
     let mut refusals = 3;
@@ -282,7 +282,7 @@ async fn i08_after_a_recovery_the_retained_value_is_the_newest_payload() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i13_what_the_deferred_have_no_room_for_is_a_dead_letter_at_once_and_counted() {
+async fn i13_a_message_that_cannot_be_deferred_for_lack_of_room_is_a_counted_dead_letter() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .stopped_clock()
         .adjust(|spec| spec.deferral.max_entries = 3)
@@ -302,7 +302,7 @@ async fn i13_what_the_deferred_have_no_room_for_is_a_dead_letter_at_once_and_cou
 }
 
 #[tokio::test(start_paused = true)]
-async fn i20_a_deferral_that_cannot_be_stored_is_held_and_nothing_overtakes_it() {
+async fn i20_a_deferral_that_cannot_be_stored_is_retried_and_no_message_overtakes_it() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     let denied = deny(&fixture);
     fixture.source.arrive_many(3, "denied");
@@ -334,7 +334,7 @@ async fn i20_a_deferral_that_cannot_be_stored_is_held_and_nothing_overtakes_it()
 }
 
 #[tokio::test(start_paused = true)]
-async fn i03_every_code_in_the_middle_of_a_full_window_is_its_messages_own() {
+async fn i03_each_reason_code_in_a_full_window_affects_only_its_own_message() {
     let code = Arc::new(AtomicU8::new(0));
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .adjust(|spec| spec.max_in_flight = 100.try_into().unwrap())

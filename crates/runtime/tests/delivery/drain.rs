@@ -41,17 +41,17 @@ async fn is_emptied(setup: Setup) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_source_that_would_lose_it_is_emptied_and_what_it_gave_settles() {
+async fn a_stop_drains_a_source_that_would_lose_unsettled_messages() {
     is_emptied(Setup::new(DeliveryMode::StoreAndForward)).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn so_is_one_whose_queue_is_full() {
+async fn a_stop_drains_the_source_even_if_the_queue_is_full() {
     is_emptied(Setup::new(DeliveryMode::StoreAndForward).queue(1, OnFull::Backpressure)).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_source_that_is_never_empty_is_left_in_time() {
+async fn a_stop_ends_in_time_if_the_source_never_becomes_empty() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.go_live().await;
     fixture.source.loses();
@@ -65,7 +65,7 @@ async fn a_source_that_is_never_empty_is_left_in_time() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn nothing_more_is_taken_from_a_source_that_keeps_it() {
+async fn a_stop_takes_no_more_messages_from_a_source_that_keeps_them() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.go_live().await;
     let before = fixture.source.acknowledged();

@@ -78,7 +78,7 @@ async fn a_restart_after_a_correction_of_the_clock_expires_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_has_waited_too_long_is_as_good_as_expired() {
+async fn a_message_older_than_max_age_expires() {
     let hour = Duration::from_secs(3_600);
     let clock = Arc::new(ManualClock::new(START));
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
@@ -111,7 +111,7 @@ async fn what_has_waited_too_long_is_as_good_as_expired() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_has_waited_too_long_gives_its_room_to_what_arrives() {
+async fn messages_older_than_max_age_make_room_for_new_ones() {
     for on_full in [OnFull::DropNewest, OnFull::Backpressure, OnFull::DropOldest] {
         let clock = Arc::new(ManualClock::new(START));
         let hour = Duration::from_secs(3_600);

@@ -264,7 +264,7 @@ async fn i30_an_id_finds_the_message_through_all_its_redrives() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i30_one_message_a_page_finds_them_all() {
+async fn i30_a_search_with_page_size_one_finds_all_messages() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .queue(1, OnFull::Backpressure)
         .start();
@@ -330,7 +330,7 @@ async fn messages_that_are_held_in_memory_are_found_page_by_page() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn everybody_who_gives_up_a_message_hears_what_became_of_it() {
+async fn every_caller_that_gives_up_a_message_gets_the_outcome() {
     let fixture = Setup::new(MODE).start();
     fixture.source.arrive_many(20, "t");
     fixture.acknowledges(20).await;

@@ -85,7 +85,7 @@ async fn i13_full_dead_letters_keep_the_first_and_count_the_others() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i13_dead_letters_that_must_all_be_kept_are_held_until_there_is_room() {
+async fn i13_with_policy_hold_dead_letters_wait_until_there_is_room() {
     for queued in [false, true] {
         let fixture = Setup::new(DeliveryMode::StoreAndForward)
             .adjust(|spec| {
@@ -135,7 +135,7 @@ async fn i13_dead_letters_that_must_all_be_kept_are_held_until_there_is_room() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i13_no_more_of_a_queue_is_held_for_room_than_a_thousand_and_an_operator_makes_some() {
+async fn i13_about_a_thousand_dead_letters_wait_for_room_and_deleting_some_lets_them_in() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .adjust(|spec| {
             spec.dead_letters.max_entries = 1;
@@ -249,7 +249,7 @@ async fn i19_a_message_that_fails_without_a_verdict_is_given_up_on_after_max_att
 }
 
 #[tokio::test(start_paused = true)]
-async fn i19_a_failure_that_passes_delivers_in_order_and_forgets_the_count() {
+async fn i19_after_a_temporary_failure_messages_arrive_in_order_and_the_count_is_reset() {
     let fixture = Setup::new(DeliveryMode::Outbox)
         .adjust(|spec| {
             by_topic(spec);
@@ -281,7 +281,7 @@ async fn i19_a_failure_that_passes_delivers_in_order_and_forgets_the_count() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i19_a_failure_amid_a_second_chance_is_counted_and_forgotten_with_its_message() {
+async fn i19_a_failure_of_a_deferred_message_is_counted_until_the_message_settles() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .adjust(|spec| {
             by_topic(spec);
@@ -353,7 +353,7 @@ async fn i19_a_subscription_is_marked_as_owned_before_its_first_message() {
 /// The worker receives the answers of the store and of the destination at the same time. Which one it
 /// handles first is random, so the test has several rounds.
 #[tokio::test(start_paused = true)]
-async fn i20_what_is_refused_when_the_store_works_again_does_not_overtake_what_is_held() {
+async fn i20_after_the_store_recovers_a_new_dead_letter_does_not_overtake_a_waiting_one() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.go_live().await;
     let dead = async || {

@@ -33,7 +33,7 @@ async fn i07_a_full_queue_lets_the_source_wait_for_the_link() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i08_held_messages_are_sent_again_in_order() {
+async fn i08_messages_that_wait_in_memory_are_sent_again_in_order() {
     let fixture = small_queue().start();
     fixture.go_live().await;
     fixture.sink().policy(|_| SinkReply::Hold);
@@ -65,7 +65,7 @@ async fn a_stop_leaves_with_the_source_what_the_queue_has_no_room_for() {
 /// When another reader replaces a source, it gets the unsettled messages of the old one. The bridge
 /// must not send them twice.
 #[tokio::test(start_paused = true)]
-async fn what_a_source_that_is_left_delivers_again_is_not_sent_twice() {
+async fn messages_redelivered_after_a_source_is_replaced_are_not_sent_twice() {
     let mut fixture = small_queue().start();
     overflow(&fixture, 5).await;
     let source = BTreeSet::from([Name::parse("source").unwrap()]);

@@ -40,7 +40,7 @@ pub(crate) async fn ended(fixture: &Fixture, job: &JobStatus) -> JobStatus {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i21_a_job_moves_each_entry_once_and_not_what_is_refused_again() {
+async fn i21_a_job_redrives_each_entry_once_even_if_it_is_refused_again() {
     let fixture = refused(500).await;
     // Every third message is refused again.
     fixture.sink().policy(|message| {
@@ -158,7 +158,7 @@ async fn a_job_goes_on_at_other_bindings_while_one_is_held_up_and_comes_back() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_does_not_move_for_ten_minutes_stays_and_is_counted_by_its_reason() {
+async fn a_job_skips_entries_after_ten_minutes_without_progress_and_counts_them_by_reason() {
     let clock = Arc::new(ManualClock::new(Timestamp::from_millis(1_764_486_000_000)));
     let fixture = one_of_two_is_cut(Some(&clock)).await;
     let job = begin(&fixture, JobKind::Redrive);
@@ -234,7 +234,7 @@ async fn an_entry_that_the_store_can_never_move_is_counted_at_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_store_that_cannot_be_read_for_a_while_is_waited_for_and_for_long_fails_the_job() {
+async fn a_job_survives_a_short_read_failure_and_fails_after_a_long_one() {
     let clock = Arc::new(ManualClock::new(Timestamp::from_millis(1_764_486_000_000)));
     let fixture = one_of_two_is_cut(Some(&clock)).await;
     let broken = StoreError::Io {
@@ -348,7 +348,7 @@ async fn a_stop_does_not_wait_for_a_job_that_is_held_up() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_arrives_beside_a_job_does_not_go_through_the_queue_and_keeps_its_order() {
+async fn messages_that_arrive_during_a_job_bypass_the_queue_and_keep_their_order() {
     let fixture = refused_by(
         Setup::new(DeliveryMode::StoreAndForward).stopped_clock(),
         500,
@@ -373,7 +373,7 @@ async fn what_arrives_beside_a_job_does_not_go_through_the_queue_and_keeps_its_o
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_arrives_beside_a_redrive_of_very_many_goes_through_the_queue() {
+async fn messages_that_arrive_during_a_large_redrive_go_through_the_queue() {
     let fixture = refused(1_000).await;
     // The first redriven messages stay unanswered, and the others make the queue long.
     fixture.sink().policy(|_| SinkReply::Hold);

@@ -139,7 +139,7 @@ async fn every_page_is_full_and_its_total_exact_by_reason_time_and_binding() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_goes_and_what_comes_changes_the_total_of_its_reason() {
+async fn added_and_removed_dead_letters_change_the_total_of_their_reason() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
         .start();
@@ -167,7 +167,7 @@ async fn what_goes_and_what_comes_changes_the_total_of_its_reason() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_job_of_one_reason_looks_at_nothing_else() {
+async fn a_job_for_one_reason_reads_no_other_dead_letters() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
         .start();
@@ -189,7 +189,7 @@ async fn a_job_of_one_reason_looks_at_nothing_else() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_topic_is_looked_for_among_those_of_the_reason_only() {
+async fn a_topic_search_reads_only_dead_letters_with_the_given_reason() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
         .start();

@@ -182,7 +182,7 @@ async fn equal_payloads_are_never_taken_for_a_loop() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_stop_stores_what_is_recalled_before_what_came_after_it() {
+async fn a_stop_stores_recalled_messages_before_newer_ones() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .stopped_clock()
         .start();
@@ -218,7 +218,7 @@ async fn a_stop_stores_what_is_recalled_before_what_came_after_it() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_stop_says_goodbye_also_when_the_store_fails() {
+async fn a_stop_closes_the_sessions_even_if_the_store_fails() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.go_live().await;
     fixture.store.fail(true);

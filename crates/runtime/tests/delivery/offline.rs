@@ -98,7 +98,7 @@ fn matching(filter: DeadLetterFilter) -> Selection {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i21_what_is_redriven_at_rest_is_delivered_behind_what_waited() {
+async fn i21_an_offline_redrive_is_delivered_after_the_queued_messages() {
     let mut data = a_folder().await;
     let (at_rest, journal) = at_rest(&mut data, Setup::new(MODE).bindings(2).route());
     let control = at_rest.control();
@@ -129,7 +129,7 @@ async fn i21_what_is_redriven_at_rest_is_delivered_behind_what_waited() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i13_a_queue_is_bounded_at_rest_too_and_a_job_does_not_wait_for_room() {
+async fn i13_an_offline_job_respects_the_queue_bounds_and_does_not_wait_for_room() {
     let mut data = a_folder().await;
     // A job leaves half of the bounds for new messages.
     let route = Setup::new(MODE).bindings(2).adjust(|spec| {
@@ -152,7 +152,7 @@ async fn i13_a_queue_is_bounded_at_rest_too_and_a_job_does_not_wait_for_room() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i22_a_binding_that_the_configuration_has_not_is_refused_at_rest_and_can_be_emptied() {
+async fn i22_dead_letters_of_a_removed_binding_can_be_deleted_offline_but_not_redriven() {
     let mut data = a_folder().await;
     let (at_rest, journal) = at_rest(&mut data, Setup::new(MODE).route());
     let options = RedriveOptions::default();

@@ -126,7 +126,7 @@ async fn i24_a_test_message_goes_through_the_pipeline_or_to_one_binding_and_is_c
 }
 
 #[tokio::test(start_paused = true)]
-async fn i13_a_test_message_finds_no_room_at_one_binding_and_is_at_none() {
+async fn i13_a_test_message_is_stored_at_no_binding_if_one_has_no_room() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
         .queue(1, OnFull::DropOldest)
@@ -198,7 +198,7 @@ async fn i08_a_test_message_that_the_store_fails_on_puts_nothing_out_of_order() 
 }
 
 #[tokio::test(start_paused = true)]
-async fn i11_what_leaves_the_queue_hides_nothing_that_is_put_there_meanwhile() {
+async fn i11_a_message_queued_during_a_pending_move_is_still_sent() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive("refused");
     fixture.acknowledges(1).await;

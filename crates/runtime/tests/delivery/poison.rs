@@ -39,7 +39,7 @@ pub(crate) async fn reconnecting_until(
 }
 
 #[tokio::test(start_paused = true)]
-async fn i06_a_message_that_costs_the_connection_is_found_out_and_the_rest_flows() {
+async fn i06_a_message_that_closes_the_connection_is_identified_and_the_others_are_delivered() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive_many(10, "good");
     fixture.source.arrive("bad");
@@ -83,7 +83,7 @@ async fn i06_a_message_that_costs_the_connection_is_found_out_and_the_rest_flows
 }
 
 #[tokio::test(start_paused = true)]
-async fn i06_a_long_run_of_messages_that_cost_the_connection_holds_up_nothing() {
+async fn i06_many_messages_that_close_the_connection_do_not_block_the_others() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive_many(2_000, "bad");
     fixture.source.arrive_many(100, "good");
@@ -103,7 +103,7 @@ async fn i06_a_long_run_of_messages_that_cost_the_connection_holds_up_nothing() 
 }
 
 #[tokio::test(start_paused = true)]
-async fn i06_what_kills_live_is_found_out_as_well() {
+async fn i06_a_live_message_that_closes_the_connection_is_identified() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     close_on_bad(&fixture);
     fixture.go_live().await;
@@ -119,7 +119,7 @@ async fn i06_what_kills_live_is_found_out_as_well() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_plain_outage_with_the_same_head_condemns_nobody() {
+async fn an_outage_does_not_blame_the_first_message_of_the_queue() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive("head");
     fixture.source.arrive_many(20, "other");
@@ -140,7 +140,7 @@ async fn a_plain_outage_with_the_same_head_condemns_nobody() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i06_beside_a_binding_that_kills_the_connection_nobody_else_is_condemned() {
+async fn i06_closes_caused_by_one_binding_are_not_blamed_on_another() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
         .adjust(|spec| {
@@ -243,7 +243,7 @@ async fn i06_a_suspected_message_is_tried_once_an_interval_until_its_window_is_o
 }
 
 #[tokio::test(start_paused = true)]
-async fn i06_what_is_far_behind_a_long_run_of_closing_messages_is_found_too() {
+async fn i06_a_good_message_far_behind_many_closing_messages_is_delivered() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive_many(9_500, "bad");
     fixture.source.arrive_many(10, "good");
@@ -259,7 +259,7 @@ async fn i06_what_is_far_behind_a_long_run_of_closing_messages_is_found_too() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i08_no_message_goes_before_one_under_suspicion_of_the_same_topic_at_the_destination() {
+async fn i08_no_message_overtakes_a_suspect_with_the_same_destination_topic() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .adjust(|spec| spec.topic = bridge_core::Template::parse_topic("one").unwrap())
         .start();
@@ -291,7 +291,7 @@ async fn i08_no_message_goes_before_one_under_suspicion_of_the_same_topic_at_the
 }
 
 #[tokio::test(start_paused = true)]
-async fn i06_a_session_that_steps_down_says_nothing_about_the_message_it_left_unanswered() {
+async fn i06_a_message_left_unanswered_by_a_step_down_is_not_suspected() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive_many(10, "good");
     fixture.source.arrive("bad");

@@ -121,7 +121,7 @@ async fn i10_the_window_of_a_suspected_topic_ends_though_nothing_else_is_sent() 
 }
 
 #[tokio::test(start_paused = true)]
-async fn i06_connections_that_do_not_stand_give_up_nothing_though_nothing_else_is_sent() {
+async fn i06_unstable_connections_make_no_dead_letter_without_other_traffic() {
     let alone = Alone::found_out().await;
     for _ in 0..12 {
         // The connection ends by itself, so the next one is still new when the attempt is due.

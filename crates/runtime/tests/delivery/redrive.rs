@@ -150,7 +150,7 @@ async fn i21_two_redrives_at_once_move_each_entry_once_and_both_say_so() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i21_of_a_redrive_and_a_delete_at_once_one_has_each_entry() {
+async fn i21_in_a_concurrent_redrive_and_delete_exactly_one_gets_each_entry() {
     let setup = Setup::new(DeliveryMode::StoreAndForward);
     let fixture = with_dead_letters(setup, 0, 500).await;
     mended(&fixture, 0);
@@ -330,7 +330,7 @@ async fn i22_what_a_removed_binding_left_is_listed_kept_and_can_be_deleted() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i13_a_redrive_finds_a_full_queue_and_stays() {
+async fn i13_a_dead_letter_stays_if_its_redrive_finds_the_queue_full() {
     let setup = Setup::new(DeliveryMode::StoreAndForward).queue(2, OnFull::DropOldest);
     let fixture = setup.start();
     fixture.sink().policy(|_| SinkReply::Refuse(0x99));
@@ -443,7 +443,7 @@ async fn i24_the_ledger_balances_with_deletes() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i21_what_was_redriven_is_redriven_after_a_restart() {
+async fn i21_a_redrive_survives_a_restart() {
     let setup = Setup::new(DeliveryMode::StoreAndForward);
     let fixture = with_dead_letters(setup, 0, 3).await;
     fixture.sink().cut();
@@ -468,7 +468,7 @@ async fn i21_what_was_redriven_is_redriven_after_a_restart() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_list_goes_on_where_it_was_whatever_comes_and_goes() {
+async fn paging_continues_correctly_while_entries_are_added_and_removed() {
     let setup = Setup::new(DeliveryMode::StoreAndForward).bindings(2);
     let fixture = setup.start();
     for sink in &fixture.sinks {
@@ -506,7 +506,7 @@ async fn a_list_goes_on_where_it_was_whatever_comes_and_goes() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_list_takes_what_its_filter_says() {
+async fn a_list_applies_its_filter() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
         .start();
@@ -598,7 +598,7 @@ fn deny(fixture: &Fixture) -> Arc<AtomicBool> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_redrive_has_the_deferred_ones_before_it_offered_at_once() {
+async fn a_redrive_retries_the_deferred_messages_of_its_topic_at_once() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     let denied = deny(&fixture);
     fixture.source.arrive("t");

@@ -118,7 +118,7 @@ async fn i03_a_refusal_for_now_keeps_the_head_and_blocks_visibly() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i12_a_queue_that_is_held_and_one_that_is_idle_never_read_the_same() {
+async fn i12_a_blocked_queue_and_an_idle_queue_have_different_statuses() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     assert!(!fixture.binding(0).blocked, "idle: nothing is queued");
     assert_eq!(fixture.metric("queue_blocked", 0, None), 0);

@@ -46,7 +46,7 @@ fn refuse_first(fixture: &Fixture, count: u32, code: u8) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i08_what_was_overtaken_before_a_restart_does_not_become_the_retained_value() {
+async fn i08_a_message_overtaken_before_a_restart_is_not_retained() {
     for restarts in 1..3 {
         let mut fixture = with_retained(6).await;
         refuse_first(&fixture, 3, 0x87);
@@ -79,7 +79,7 @@ async fn i08_what_was_overtaken_before_a_restart_does_not_become_the_retained_va
 }
 
 #[tokio::test(start_paused = true)]
-async fn i08_a_newer_one_that_is_not_retained_overtakes_nothing() {
+async fn i08_a_newer_message_without_the_retain_flag_does_not_clear_that_of_an_older_one() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     retained(&fixture);
     fixture.source.arrive("state");
@@ -96,7 +96,7 @@ async fn i08_a_newer_one_that_is_not_retained_overtakes_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i08_a_refusal_that_is_heard_after_a_newer_one_was_accepted_is_of_an_older_value() {
+async fn i08_a_message_refused_after_a_newer_one_was_accepted_is_not_retained() {
     for (code, deferred) in [(0x87, 1), (0x97, 0)] {
         let fixture = with_retained(2).await;
         let mut first = true;
@@ -126,7 +126,7 @@ async fn i08_a_refusal_that_is_heard_after_a_newer_one_was_accepted_is_of_an_old
 }
 
 #[tokio::test(start_paused = true)]
-async fn i08_what_was_refused_for_now_live_and_overtaken_is_not_the_retained_value() {
+async fn i08_a_live_message_that_is_refused_for_now_and_overtaken_is_not_retained() {
     let fixture = with_retained(0).await;
     fixture.go_live().await;
     fixture.sink().policy(|_| SinkReply::Hold);
@@ -146,7 +146,7 @@ async fn i08_what_was_refused_for_now_live_and_overtaken_is_not_the_retained_val
 }
 
 #[tokio::test(start_paused = true)]
-async fn i08_what_overtook_is_done_with_only_when_it_is_stored_that_it_did() {
+async fn i08_a_newer_retained_message_settles_only_after_the_older_one_is_stored_as_overtaken() {
     let fixture = with_retained(2).await;
     refuse_first(&fixture, 1, 0x87);
     fixture.store.fail(true);
@@ -168,7 +168,7 @@ async fn i08_what_overtook_is_done_with_only_when_it_is_stored_that_it_did() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_restore_follows_within_a_second_when_a_line_stops_to_interrupt_its_fetches() {
+async fn a_restore_follows_within_a_second_after_fetches_are_no_longer_interrupted() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     let (source, sink) = (&fixture.source, fixture.sink());
     source.interrupts_fetches.store(true, Ordering::SeqCst);

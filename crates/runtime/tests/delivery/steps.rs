@@ -332,7 +332,7 @@ async fn i07_a_message_that_is_left_with_its_source_is_forgotten_and_its_repeat_
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_clearing_of_a_retained_value_passes_and_the_old_value_is_new_after_it() {
+async fn the_clearing_of_a_retained_message_passes_and_the_old_value_is_new_after_it() {
     let (fixture, _) = start(stores(), vec![TextStep::Changed], vec![TextStep::Changed]);
     fixture.go_live().await;
     arrive(&fixture, &["1", "", "", "1", "1", "2"]);
@@ -340,7 +340,7 @@ async fn the_clearing_of_a_retained_value_passes_and_the_old_value_is_new_after_
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_retained_value_is_no_repeat_of_an_equal_event() {
+async fn a_retained_message_is_no_repeat_of_an_equal_event() {
     let (fixture, _) = start(stores(), vec![TextStep::Changed], Vec::new());
     fixture.go_live().await;
     for (payload, retain) in [("1", false), ("1", true), ("1", true), ("2", false)] {

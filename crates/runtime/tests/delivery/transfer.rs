@@ -30,7 +30,7 @@ async fn exported(control: &Control, filter: &DeadLetterFilter) -> Vec<DeadLette
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_exported_can_be_imported_and_twice_changes_nothing() {
+async fn an_export_can_be_imported_and_a_second_import_changes_nothing() {
     let fixture = refused(20).await;
     let control = fixture.control();
     let filter = DeadLetterFilter::default();
@@ -75,7 +75,7 @@ async fn what_is_exported_can_be_imported_and_twice_changes_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_was_imported_and_deleted_is_imported_again_but_not_what_was_redriven() {
+async fn a_deleted_entry_can_be_imported_again_but_a_redriven_one_cannot() {
     let fixture = refused(2).await;
     let control = fixture.control();
     let filter = DeadLetterFilter::default();
@@ -174,7 +174,7 @@ async fn a_stop_waits_for_calls_no_longer_than_for_messages() {
 
 /// The outcome has its own name, because the entry may or may not have been changed.
 #[tokio::test(start_paused = true)]
-async fn i23_what_the_disk_did_not_answer_to_the_end_of_a_stop_is_told_as_that() {
+async fn i23_a_call_that_the_disk_has_not_answered_at_a_stop_is_reported_as_unanswered() {
     let fixture = refused(2).await;
     let control = fixture.control();
     let imports = exported(&control, &DeadLetterFilter::default()).await;
@@ -204,7 +204,7 @@ async fn i23_what_the_disk_did_not_answer_to_the_end_of_a_stop_is_told_as_that()
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_import_runs_at_a_time_also_when_who_asked_has_gone() {
+async fn only_one_import_runs_at_a_time_even_if_its_caller_has_gone() {
     let fixture = refused(1).await;
     let control = fixture.control();
     let imports = exported(&control, &DeadLetterFilter::default()).await;
@@ -225,7 +225,7 @@ async fn one_import_runs_at_a_time_also_when_who_asked_has_gone() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn many_imports_share_what_it_costs_to_make_one_durable_and_keep_their_order() {
+async fn imported_entries_share_their_syncs_and_keep_their_order() {
     let fixture = refused(100).await;
     let control = fixture.control();
     let mut imports = exported(&control, &DeadLetterFilter::default()).await;

@@ -188,7 +188,7 @@ impl Line {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn i20_what_cannot_become_a_dead_letter_is_held_and_the_mqtt_source_keeps_it() {
+async fn i20_the_mqtt_source_keeps_a_message_whose_dead_letter_cannot_be_written() {
     let mut line = Line::start().await;
     line.publish("good").await;
     wait_until("the first is acknowledged", TIMEOUT, || {

@@ -103,7 +103,7 @@ fn name(text: &str) -> Name {
 }
 
 #[test]
-fn the_minimal_sample_becomes_what_it_says() {
+fn the_minimal_sample_gives_the_expected_settings() {
     let config = good(&sample("minimal.yaml"));
     assert_eq!(config.bridge_id, name("plant-7"));
     assert!(config.data_dir.ends_with("minimal-data"));
@@ -141,7 +141,7 @@ fn the_minimal_sample_becomes_what_it_says() {
 }
 
 #[test]
-fn every_field_reaches_its_place() {
+fn every_field_is_copied_to_its_setting() {
     let config = good(
         r#"
 bridge: { id: b }
@@ -256,7 +256,7 @@ routes:
 }
 
 #[test]
-fn a_lease_reaches_its_place() {
+fn the_lease_fields_are_copied_to_their_settings() {
     let with = |bridge: &str, lease: &str| {
         let text = format!(
             "bridge: {bridge}\ndata_dir: d\nlease: {lease}\nsessions:\n  \
@@ -395,7 +395,7 @@ fn the_reference_sample_shows_every_field_with_its_default() {
 }
 
 #[test]
-fn defaults_are_merged_from_a_field_that_is_no_field() {
+fn defaults_are_merged_from_an_extension_field() {
     let config = good(
         r#"
 x-session: &session { username: plant, keep_alive: 20s, connect_timeout: 3s }

@@ -167,7 +167,7 @@ sessions:
     }
 
     #[test]
-    fn the_step_is_that_of_the_file() {
+    fn the_indentation_width_is_taken_from_the_file() {
         let text = "a:\n   b: 1\nc:\n   d:\n      e: 1\n    f: 1\n";
         let (at, problem) = wrong(text, text.find("f: 1").unwrap()).unwrap();
         assert_eq!(text.get(at), Some("f: 1"));

@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_slip_finds_its_name_and_nonsense_finds_none() {
+    fn a_typo_gets_a_suggestion_and_an_unrelated_word_gets_none() {
         let known = ["topics", "session", "qos", "max_in_flight", "client_id"];
         for (wrong, right) in [
             ("topic", Some("topics")),

@@ -404,7 +404,7 @@ mod tests {
     }
 
     #[test]
-    fn i25_what_is_wrong_with_a_url_is_said() {
+    fn i25_an_invalid_url_is_refused_with_the_reason() {
         for (url, said) in [
             ("mysql://db/x", "has the form postgres://"),
             ("postgres://db/x", "has no user"),

@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn the_past_is_bounded() {
+    fn the_history_has_a_size_limit() {
         assert_eq!(after(1000).queued(1000).count(), BARS);
     }
 }

@@ -30,7 +30,7 @@ async fn loses_no_acknowledgement(broker: &Mosquitto, endpoint: Endpoint, client
 }
 
 #[tokio::test]
-async fn a_goodbye_loses_no_acknowledgement_by_any_way() {
+async fn a_disconnect_loses_no_acknowledgement_on_any_kind_of_connection() {
     let authority = CertificateAuthority::new();
     let broker = Mosquitto::builder()
         .tls(&authority.server())

@@ -58,7 +58,7 @@ async fn i18_an_attempt_that_is_given_up_is_cut() {
 
 /// The DISCONNECT was sent, but the broker does not confirm that it has read it.
 #[tokio::test]
-async fn i18_a_goodbye_that_is_not_heard_out_ends_in_a_cut() {
+async fn i18_a_disconnect_that_the_peer_ignores_ends_with_a_connection_reset() {
     for stop in [false, true] {
         let (permit, writer, mut peer) = one_peer().await;
         peer.write_all(&[0x20, 3, 0, 0, 0]).await.unwrap();

@@ -11,7 +11,7 @@ use crate::common::{DEADLINE, reader, session, subscribed, take, tcp, within, wr
 use crate::connectivity::{deliver, message};
 
 #[tokio::test]
-async fn a_reader_goes_back_to_the_first_and_misses_nothing() {
+async fn a_reader_returns_to_the_first_broker_and_misses_nothing() {
     let broker = Mosquitto::start().await;
     let mut first = Proxy::start(broker.port()).await;
     first.refuse().await;
@@ -48,7 +48,7 @@ async fn a_reader_goes_back_to_the_first_and_misses_nothing() {
 }
 
 #[tokio::test]
-async fn another_broker_has_lost_no_session_and_one_that_forgot_ours_has() {
+async fn a_session_counts_as_lost_only_at_the_broker_that_had_it() {
     let brokers = Mosquitto::builder().persistence(false);
     let (first, mut second) = (brokers.clone().start().await, brokers.start().await);
     let mut ways = [

@@ -40,7 +40,7 @@ async fn a_source_without_memory_is_subscribed_to_again_and_ready_only_then() {
 }
 
 #[tokio::test]
-async fn a_broker_that_refuses_tcp_is_one_line_and_found_when_it_is_there() {
+async fn a_refused_tcp_connection_is_logged_once_and_retried_until_it_works() {
     let lines = Lines::listen();
     let mut broker = Mosquitto::start().await;
     broker.kill().await;

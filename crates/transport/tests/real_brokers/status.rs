@@ -95,7 +95,7 @@ async fn a_client_that_takes_over_its_own_half_open_connection_is_online() {
 
 #[tokio::test]
 #[ignore = "long suite: it waits 10 s for the second birth message"]
-async fn an_old_will_that_comes_late_does_not_have_the_last_word() {
+async fn a_late_will_of_an_old_connection_does_not_stay_the_status() {
     let broker = Mosquitto::start().await;
     let writer = writer(with_status(config(broker.port(), "w")));
     up(&writer, 0).await;
@@ -109,7 +109,7 @@ async fn an_old_will_that_comes_late_does_not_have_the_last_word() {
 }
 
 #[tokio::test]
-async fn without_what_is_local_a_session_does_not_take_its_own_status() {
+async fn with_no_local_a_session_does_not_receive_its_own_status() {
     let broker = Mosquitto::start().await;
     for (no_local, expected) in [(false, STATUS_TOPIC), (true, "other")] {
         let mut all = subscription("#", QoS::AtLeastOnce);

@@ -36,7 +36,7 @@ fn numbered(count: u16, qos: u8) -> Vec<RawPublish> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn settled_out_of_order_they_leave_in_order() {
+async fn acknowledgements_are_sent_in_order_although_messages_settle_out_of_order() {
     let broker = behaving(sending(numbered(20, 1)));
     let reader = reader(config(broker.port(), "r"), "t");
     let mut deliveries = receive(&reader, 20).await;
@@ -53,7 +53,7 @@ async fn settled_out_of_order_they_leave_in_order() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_that_comes_after_a_reconnect_harms_neither_connection_nor_message() {
+async fn an_acknowledgement_after_a_reconnect_harms_neither_connection_nor_message() {
     let broker = behaving(sending(numbered(3, 1)));
     let proxy = Proxy::start(broker.port()).await;
     let reader = reader(config(proxy.port(), "r"), "t");
@@ -140,7 +140,7 @@ async fn a_message_sent_twice_on_one_connection_is_acknowledged_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_was_left_on_a_connection_that_is_lost_ends_no_other() {
+async fn a_message_left_on_a_lost_connection_does_not_end_the_next_one() {
     let broker = behaving(sending(numbered(2, 1)));
     let proxy = Proxy::start(broker.port()).await;
     let reader = reader(config(proxy.port(), "r"), "t");

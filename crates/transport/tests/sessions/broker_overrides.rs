@@ -39,7 +39,7 @@ async fn a_retained_message_loses_its_flag_by_policy_and_is_counted() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn by_default_it_is_refused_here_and_never_a_reconnect_loop() {
+async fn without_retain_support_a_retained_message_is_refused_locally_by_default() {
     let broker = behaving(Behaviour::new().connack([RawProperty::RetainAvailable(0)]));
     let writer = writer(config(broker.port(), "w"));
     up(&writer, 0).await;
@@ -111,7 +111,7 @@ async fn a_large_message_that_waited_is_refused_by_the_smaller_maximum_of_the_ne
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_keep_alive_that_the_broker_wants_counts_and_is_told() {
+async fn the_server_keep_alive_is_used_and_reported() {
     let lines = Lines::listen();
     let broker = behaving(Behaviour::new().connack([RawProperty::ServerKeepAlive(1)]));
     let mut settings = config(broker.port(), "w");
@@ -129,7 +129,7 @@ async fn the_keep_alive_that_the_broker_wants_counts_and_is_told() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_client_id_of_the_brokers_making_is_known_and_asked_for_again() {
+async fn an_assigned_client_id_is_reported_and_reused() {
     let broker = behaving(Behaviour::new().connacks(|connection| {
         RawConnAck {
             properties: (connection == 0)
@@ -153,7 +153,7 @@ async fn a_client_id_of_the_brokers_making_is_known_and_asked_for_again() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_client_id_that_nobody_asked_for_is_told_once_and_ours_stays() {
+async fn an_unrequested_assigned_client_id_is_logged_once_and_ignored() {
     let lines = Lines::listen();
     // The broker assigns another client id to each connection.
     let broker = behaving(Behaviour::new().connacks(|connection| RawConnAck {
@@ -176,7 +176,7 @@ async fn a_client_id_that_nobody_asked_for_is_told_once_and_ours_stays() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_server_that_is_pointed_to_is_told_and_not_followed() {
+async fn a_server_reference_is_reported_and_not_followed() {
     let lines = Lines::listen();
     let other = accepting();
     let reference = format!("127.0.0.1:{}", other.port());
@@ -281,7 +281,7 @@ async fn a_filter_that_is_granted_at_a_lower_qos_is_told_and_counted() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn no_local_is_asked_for_where_it_may_be() {
+async fn no_local_is_requested_where_it_is_allowed() {
     let broker = accepting();
     let filters = ["a", "$share/g/a"].map(|filter| {
         let mut subscription = subscription(filter, QoS::AtLeastOnce);
@@ -301,7 +301,7 @@ async fn no_local_is_asked_for_where_it_may_be() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_broker_that_keeps_the_session_for_less_is_told() {
+async fn a_shorter_session_expiry_of_the_broker_is_reported() {
     let lines = Lines::listen();
     let broker = behaving(Behaviour::new().connack([RawProperty::SessionExpiry(60)]));
     let reader = reader(config(broker.port(), "r"), "t");

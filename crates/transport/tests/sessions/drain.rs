@@ -61,7 +61,7 @@ async fn goodbye(broker: &ScriptedBroker) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_session_that_is_not_kept_unsubscribes_settles_and_says_goodbye() {
+async fn an_ephemeral_session_unsubscribes_settles_and_disconnects() {
     // The fourth message is in flight during the UNSUBSCRIBE, and two more wait until there is room
     // for them.
     let broker = ScriptedBroker::in_memory(|mut connection| async move {

@@ -151,7 +151,7 @@ async fn i18_it_connects_when_it_is_permitted_and_not_before() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i18_it_steps_down_with_last_answers_and_a_goodbye_and_comes_back_in_the_same_process() {
+async fn i18_it_steps_down_with_last_answers_and_a_disconnect_and_comes_back_in_the_same_process() {
     let lines = Lines::listen();
     let stage = Stage::new(Behaviour::new());
     stage.grant(1);
@@ -210,7 +210,7 @@ async fn i18_what_is_not_answered_when_it_steps_down_is_no_fault_of_the_message(
 }
 
 #[tokio::test(start_paused = true)]
-async fn i18_without_time_for_a_goodbye_the_connection_is_cut() {
+async fn i18_without_time_for_a_disconnect_the_connection_is_cut() {
     let stage = Stage::new(Behaviour::new());
     stage.grant(1);
     let (reader, writer) = (stage.reader(), stage.writer());
@@ -283,7 +283,7 @@ async fn i18_behind_the_fence_nothing_is_acknowledged() {
 
 /// Even an orderly stop must not write after the fence.
 #[tokio::test(start_paused = true)]
-async fn i18_behind_the_fence_there_is_no_goodbye_either() {
+async fn i18_no_disconnect_is_sent_after_the_fence() {
     let mut stage = Stage::new(Behaviour::new());
     let clock = stopped(&mut stage);
     stage.grant(1);

@@ -94,7 +94,7 @@ async fn a_writer_of_qos_0_alone_notices_that_nobody_listens() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_keep_alive_that_the_broker_switched_off_does_not_blind_us() {
+async fn a_dead_connection_is_noticed_although_the_broker_has_disabled_keep_alive() {
     let behaviour = Behaviour::new().connack([bridge_testkit::RawProperty::ServerKeepAlive(0)]);
     let broker = behaving(behaviour);
     let proxy = Proxy::start(broker.port()).await;
@@ -105,7 +105,7 @@ async fn a_keep_alive_that_the_broker_switched_off_does_not_blind_us() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_connection_on_which_nothing_happens_is_asked_and_stays() {
+async fn an_idle_connection_is_pinged_and_stays_open() {
     let broker = ScriptedBroker::in_memory(|mut connection| async move {
         let keep_alive = Duration::from_secs(connection.accept(&[]).await.keep_alive.into());
         // This is strict: a real broker waits half as long again (MQTT 5 §3.1.2.10).

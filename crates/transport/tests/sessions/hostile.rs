@@ -137,7 +137,7 @@ async fn i25_no_bytes_of_a_broker_end_a_session_for_good() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_breaks_the_protocol_ends_the_connection_with_the_code_and_the_line_that_say_so() {
+async fn a_protocol_violation_ends_the_connection_with_a_reason_code_and_a_log_line() {
     // In turn: whether the bytes follow a CONNACK, the bytes, the reason code of the bridge's
     // DISCONNECT, and a part of the log line.
     const CASES: [(bool, &[u8], u8, &str); 11] = [

@@ -182,7 +182,7 @@ async fn a_packet_of_exactly_the_maximum_size_goes_and_one_byte_more_does_not() 
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_we_take_is_declared_in_the_connect() {
+async fn the_connect_declares_the_receive_limits() {
     let broker = accepting();
     let mut settings = config(broker.port(), "r");
     settings.receive_maximum = 17.try_into().unwrap();

@@ -11,7 +11,7 @@ use crate::lines::Lines;
 use crate::world::{accepting, behaving, clock};
 
 #[tokio::test(start_paused = true)]
-async fn an_outage_is_one_line_however_many_attempts_it_takes() {
+async fn an_outage_is_logged_once_however_many_attempts_it_takes() {
     let lines = Lines::listen();
     let broker = accepting();
     let mut proxy = Proxy::start(broker.port()).await;
@@ -94,7 +94,7 @@ async fn a_broker_that_is_not_verified_is_warned_of_at_each_start() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn another_reason_is_another_line_and_no_line_holds_a_password() {
+async fn each_new_reason_is_logged_and_no_line_contains_a_password() {
     let lines = Lines::listen();
     let broker = behaving(Behaviour::new().connacks(|connection| RawConnAck {
         code: match connection {
@@ -129,7 +129,7 @@ async fn another_reason_is_another_line_and_no_line_holds_a_password() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i26_a_thousand_refusals_are_no_line_of_the_session() {
+async fn i26_the_session_does_not_log_refused_messages() {
     let lines = Lines::listen();
     let broker = behaving(Behaviour::new().reply(|_| bridge_testkit::PublishReply::Code(0x87)));
     let writer = writer(config(broker.port(), "w"));
@@ -140,7 +140,7 @@ async fn i26_a_thousand_refusals_are_no_line_of_the_session() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_refused_subscription_is_one_line_however_often_it_is_asked_for() {
+async fn a_refused_subscription_is_logged_once_however_often_it_is_requested() {
     let lines = Lines::listen();
     let broker = behaving(Behaviour::new().suback({
         let asked = std::sync::atomic::AtomicUsize::new(0);
@@ -174,7 +174,7 @@ async fn a_refused_subscription_is_one_line_however_often_it_is_asked_for() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_the_protocol_cannot_say_is_said_once_at_start() {
+async fn the_limits_of_the_protocol_are_logged_once_at_start() {
     let lines = Lines::listen();
     let broker = accepting();
     let mut settings = config(broker.port(), "a-client-id-of-24-bytes-");

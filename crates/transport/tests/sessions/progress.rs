@@ -61,7 +61,7 @@ async fn a_message_may_take_longer_than_all_timeouts_to_come_from_the_broker() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn qos_0_waits_for_a_narrow_line_and_is_confirmed_before_a_close() {
+async fn qos_0_waits_for_a_slow_network_and_is_confirmed_before_a_close() {
     let broker = accepting();
     let proxy = Proxy::start(broker.port()).await;
     proxy.bandwidth(Some(800_000));

@@ -138,7 +138,7 @@ async fn every_code_of_a_pubcomp_reaches_its_own_message() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_brokers_own_words_come_along_also_with_an_unknown_code() {
+async fn the_reason_string_is_kept_even_with_an_unknown_code() {
     for answered in [0x87, 0xE5] {
         let broker = behaving(Behaviour::new().reply(move |received| {
             let ack = RawPacket::Ack(RawAck {

@@ -105,7 +105,7 @@ async fn a_refused_filter_is_named_while_the_other_runs() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_broker_that_throws_out_at_once_is_not_hammered_and_other_sessions_go_on() {
+async fn a_broker_that_disconnects_at_once_is_retried_with_back_off_and_other_sessions_go_on() {
     let taken_over = RawDisconnect {
         code: 0x8E,
         ..RawDisconnect::default()

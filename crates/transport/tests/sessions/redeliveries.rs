@@ -80,7 +80,8 @@ fn payload(delivery: &Delivery) -> &[u8] {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_held_is_not_handed_out_again_and_acknowledged_on_the_new_connection() {
+async fn a_redelivered_unsettled_message_is_handed_out_once_and_acknowledged_on_the_new_connection()
+{
     for qos in [1, 2] {
         let first = vec![publish(1, "a", qos), publish(2, "b", qos)];
         let second = vec![again(1, "a", qos), again(2, "b", qos), publish(3, "c", qos)];
@@ -104,7 +105,7 @@ async fn what_is_held_is_not_handed_out_again_and_acknowledged_on_the_new_connec
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_waits_in_line_keeps_its_place_and_is_handed_out_once() {
+async fn a_redelivered_message_in_the_inbox_keeps_its_place_and_is_handed_out_once() {
     let first = vec![publish(1, "a", 1), publish(2, "b", 1)];
     let second = vec![again(1, "a", 1), again(2, "b", 1), publish(3, "c", 1)];
     let broker = sending(vec![first, second], |_| true);
@@ -290,7 +291,7 @@ async fn two_connections_lost_in_a_row_double_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_was_given_late_is_never_acknowledged_before_it_has_come_again() {
+async fn a_late_acknowledgement_is_not_sent_before_the_message_is_redelivered() {
     let broker = sending(vec![vec![publish(1, "a", 1)], Vec::new()], |_| true);
     let proxy = Proxy::start(broker.port()).await;
     let reader = reader(config(proxy.port(), "r"), "t");

@@ -11,7 +11,7 @@ use crate::common::{DEADLINE, admit, config, message, reader, up, within, writer
 use crate::world::{accepting, behaving};
 
 #[tokio::test(start_paused = true)]
-async fn closing_with_a_full_window_answers_everything_and_says_goodbye() {
+async fn closing_with_a_full_window_answers_everything_and_disconnects() {
     let broker = ScriptedBroker::in_memory(|mut connection| async move {
         connection.accept(&[]).await;
         let mut ids = Vec::new();

@@ -123,7 +123,7 @@ async fn a_broker_that_answers_no_ping_is_given_up() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_broker_that_never_welcomes_is_given_up() {
+async fn a_broker_that_sends_no_connack_times_out() {
     let broker = ScriptedBroker::in_memory(|mut connection| async move {
         if connection.number() == 0 {
             connection.expect_connect().await;

@@ -265,7 +265,7 @@ async fn i07_a_recorded_filter_does_not_wait_for_the_shared_store() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn without_a_record_a_session_that_is_not_known_is_told() {
+async fn a_resumed_session_without_a_record_is_reported() {
     let lines = Lines::listen();
     let broker = resuming();
     let first = reading(remembering(config(broker.port(), "r")), &["dropped"]);
@@ -277,7 +277,7 @@ async fn without_a_record_a_session_that_is_not_known_is_told() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_the_broker_does_not_end_is_asked_for_again_also_after_a_restart() {
+async fn a_refused_unsubscribe_is_retried_even_after_a_restart() {
     let grants = Arc::new(AtomicBool::new(false));
     let broker = ScriptedBroker::in_memory({
         let grants = Arc::clone(&grants);

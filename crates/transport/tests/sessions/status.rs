@@ -76,7 +76,7 @@ async fn the_birth_goes_before_everything_and_the_offline_message_before_the_dis
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_will_waits_a_moment_and_the_session_with_it() {
+async fn the_connect_has_a_will_delay_and_a_session_expiry_that_covers_it() {
     let broker = accepting();
     let mut config = with_status(config(broker.port(), "w"));
     config.kind = bridge_transport::SessionKind::Ephemeral;
@@ -95,7 +95,7 @@ async fn the_will_waits_a_moment_and_the_session_with_it() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_session_that_is_only_read_from_says_it_on_its_reading_connection() {
+async fn a_source_only_session_publishes_its_status_on_its_reading_connection() {
     let broker = accepting();
     let reader = reader(with_status(config(broker.port(), "r")), "t");
     subscribed(&reader).await;
@@ -114,7 +114,7 @@ async fn a_session_that_is_only_read_from_says_it_on_its_reading_connection() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_reader_that_only_comes_again_leaves_its_will_with_the_broker() {
+async fn a_planned_reconnect_disconnects_with_the_will_or_publishes_offline_on_3_1_1() {
     let behaviour = Behaviour::new()
         .connacks(|_| RawConnAck::with_session(true))
         .after_subscribe([RawPublish::new("t", "x").qos(1).id(1)]);
@@ -150,7 +150,7 @@ async fn a_reader_that_only_comes_again_leaves_its_will_with_the_broker() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_broker_that_lets_nobody_in_with_such_a_will_gets_another() {
+async fn a_refused_will_is_retried_without_retain_and_with_a_lower_qos() {
     let broker = ScriptedBroker::in_memory(|mut connection| async move {
         let connect = connection.expect_connect().await;
         let will = connect.will.unwrap();

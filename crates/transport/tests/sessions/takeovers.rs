@@ -52,7 +52,7 @@ async fn publish_until(writer: &MqttWriter, end: Instant) -> u32 {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i17_two_sessions_with_one_client_id_both_go_on_and_give_way_more_and_more() {
+async fn i17_two_sessions_with_one_client_id_both_go_on_with_growing_back_off() {
     let lines = Lines::listen();
     let broker = behaving(Behaviour::new().takeover());
     let [one, other] = [(); 2].map(|()| writer(config(broker.port(), "w")));
@@ -144,7 +144,7 @@ async fn i17_with_a_shared_subscription_the_first_takeover_is_an_error_already()
 }
 
 #[tokio::test(start_paused = true)]
-async fn i17_an_exclusive_session_blames_one_without_its_lease_and_waits_until_that_is_renewed() {
+async fn i17_after_a_takeover_an_exclusive_session_waits_until_its_lease_is_renewed() {
     let lines = Lines::listen();
     let broker = behaving(Behaviour::new().takeover());
     let permit = Arc::new(ScriptedPermit::default());
@@ -177,7 +177,7 @@ async fn i17_an_exclusive_session_blames_one_without_its_lease_and_waits_until_t
 }
 
 #[tokio::test(start_paused = true)]
-async fn i17_what_a_broker_does_that_only_closes_is_suspected_from_the_third_time_on() {
+async fn i17_closes_without_a_reason_are_a_suspected_collision_from_the_third_on() {
     for protocol in [Protocol::V5, Protocol::V311] {
         let lines = Lines::listen();
         let broker = accepting();

@@ -88,7 +88,7 @@ impl Path {
 }
 
 #[tokio::test(start_paused = true)]
-async fn i01_every_code_reaches_its_own_message_by_every_way() {
+async fn i01_every_code_reaches_its_own_message_on_every_kind_of_connection() {
     let behaviour =
         Behaviour::new().reply(|received| PublishReply::Code(received.publish.payload[0]));
     let broker = behaving(behaviour);
@@ -114,7 +114,7 @@ async fn i01_every_code_reaches_its_own_message_by_every_way() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_last_answer_and_the_goodbye_of_a_broker_are_heard_by_every_way() {
+async fn the_last_answer_and_the_disconnect_are_received_on_every_kind_of_connection() {
     for way in WAYS {
         let broker = ScriptedBroker::in_memory(|mut connection| async move {
             connection.accept(&[]).await;
@@ -149,7 +149,7 @@ async fn the_last_answer_and_the_goodbye_of_a_broker_are_heard_by_every_way() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_packet_larger_than_declared_ends_the_connection_by_every_way() {
+async fn a_packet_larger_than_declared_ends_the_connection_on_every_kind_of_connection() {
     for way in WAYS {
         let broker = ScriptedBroker::in_memory(|mut connection| async move {
             connection.accept(&[]).await;
@@ -173,7 +173,7 @@ async fn a_packet_larger_than_declared_ends_the_connection_by_every_way() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_peer_that_stops_reading_is_given_up_at_the_deadline_by_every_way() {
+async fn a_peer_that_stops_reading_is_given_up_at_the_deadline_on_every_kind_of_connection() {
     let broker = accepting();
     for way in WAYS {
         let path = Path::to(broker.port(), way).await;
@@ -274,7 +274,7 @@ async fn no_mqtt_is_sent_to_an_untrusted_broker_or_without_the_client_certificat
 }
 
 #[tokio::test(start_paused = true)]
-async fn tls_and_websocket_are_closed_in_their_own_words_after_the_goodbye() {
+async fn tls_and_websocket_are_closed_cleanly_after_the_disconnect() {
     let authority = CertificateAuthority::new();
     let broker = accepting();
     let websockets = WebSocketFront::builder().start(broker.port()).await;

@@ -37,7 +37,7 @@ async fn i01_a_lost_connection_is_never_counted_as_a_refusal() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_never_reached_the_socket_is_known_from_what_may_have() {
+async fn unsent_messages_are_distinguished_from_possibly_sent_ones() {
     let proxy_to = behaving(Behaviour::new().reply(|_| PublishReply::Silence));
     let proxy = Proxy::start(proxy_to.port()).await;
     let writer = writer(config(proxy.port(), "w"));
@@ -107,12 +107,12 @@ async fn all_are_told_that_it_has_ended(cut: bool) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_the_client_had_not_looked_at_is_told_when_the_connection_ends() {
+async fn messages_still_waiting_for_the_client_get_an_answer_when_the_connection_ends() {
     all_are_told_that_it_has_ended(true).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_the_client_had_not_looked_at_is_told_when_we_give_the_connection_up() {
+async fn messages_still_waiting_for_the_client_get_an_answer_when_we_close_the_connection() {
     all_are_told_that_it_has_ended(false).await;
 }
 
@@ -136,7 +136,7 @@ async fn publishing_without_a_connection_says_so_at_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_waits_for_a_place_is_told_when_the_connection_ends() {
+async fn a_publish_that_waits_for_the_window_returns_when_the_connection_ends() {
     let broker = behaving(Behaviour::new().reply(|_| PublishReply::Silence));
     let proxy = Proxy::start(broker.port()).await;
     let mut config = config(proxy.port(), "w");

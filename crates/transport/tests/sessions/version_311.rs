@@ -68,7 +68,7 @@ async fn the_window_is_the_configured_one_and_order_is_kept_in_it() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_takeover_is_a_close_without_a_word() {
+async fn a_takeover_is_a_close_without_a_reason() {
     let broker = accepting();
     let writer = writer(config_311(broker.port(), "w"));
     let epoch = up(&writer, 0).await;

@@ -70,7 +70,7 @@ fn listeners_and_tokens() {
 }
 
 #[test]
-fn files_and_doubts() {
+fn token_and_tls_files_are_checked_and_risky_settings_get_a_warning() {
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name);
     std::fs::write(path("short"), "hunter2\n").unwrap();

@@ -13,7 +13,7 @@ fn lease(fields: &str) -> String {
 const FILE: &str = "  store: file\n  path: bridge.lease";
 
 #[test]
-fn what_makes_no_lease_is_refused() {
+fn invalid_lease_settings_are_refused() {
     let postgres = |url: &str| lease(&format!("  store: postgres\n  url: {url}"));
     let file = |more: &str| lease(&format!("{FILE}\n{more}"));
     let instance = |id: &str| {
@@ -91,7 +91,7 @@ fn what_makes_no_lease_is_refused() {
 }
 
 #[test]
-fn what_makes_no_shared_queue_is_refused() {
+fn invalid_shared_queue_settings_are_refused() {
     let store = |fields: &str| with("sessions:", &format!("{fields}\nsessions:"));
     let postgres = "store: { postgres: { url: \"postgres://bridge@localhost/bridge\" } }";
     insta::assert_snapshot!(
@@ -112,7 +112,7 @@ fn what_makes_no_shared_queue_is_refused() {
 }
 
 #[test]
-fn a_password_in_the_clear_can_be_allowed_and_is_doubtful() {
+fn a_plaintext_password_can_be_allowed_and_gets_a_warning() {
     let (said, satisfied) = check(
         lease(
             "  store: postgres\n  url: postgres://bridge@db/leases?sslmode=disable\n  \

@@ -145,7 +145,7 @@ fn web_sockets() {
 }
 
 #[test]
-fn a_header_is_not_shown_of_a_file_that_cannot_be_read() {
+fn the_error_for_an_unparsable_file_shows_no_header_value() {
     let headers = "    websocket:\n      headers:\n        Authorization: Bearer hunter2\n\tx";
     let (said, satisfied) = check(cloud("wss://broker", headers).as_bytes());
     assert!(!satisfied, "{said}");

@@ -34,7 +34,7 @@ fn filters() {
 }
 
 #[test]
-fn no_local_where_it_cannot_be_or_does_nothing() {
+fn no_local_is_reported_where_it_is_forbidden_or_has_no_effect() {
     let asked = |more: &str| {
         after("    url: mqtt://localhost:1883", more)
             .replace("session: plant\n", "session: plant\n      no_local: true\n")
@@ -171,7 +171,7 @@ const ARCHIVE: &str =
     "archive: { from: { session: b, topics: [\"#\"] }, bindings: { c: { session: c } } }";
 
 #[test]
-fn what_cannot_go_in_both_directions() {
+fn invalid_two_way_routes_are_refused() {
     let xyz = |from: &str, to: &str| sites(["", ""], &[&XYZ.replace(from, to)]);
     let second = "publisher_client_id: second";
     let forward = XYZ.replace("direction: both, ", "");

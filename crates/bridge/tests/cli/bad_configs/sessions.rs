@@ -150,7 +150,7 @@ fn doubtful_identities() {
 }
 
 #[test]
-fn i16_what_identities_allow() {
+fn i16_valid_session_modes_and_client_id_suffixes_are_accepted() {
     for more in [
         "    client_id_suffix: nonce",
         "    client_id_suffix: hostname",
@@ -234,7 +234,7 @@ fn credentials() {
 }
 
 #[test]
-fn a_password_may_hold_any_sign() {
+fn a_password_may_contain_any_character() {
     let text = after(SESSION, "    username: u\n    password: \"hunter2@:/%#\"");
     let (said, satisfied) = check(text.as_bytes());
     assert!(satisfied, "{said}");

@@ -131,7 +131,7 @@ fn by_default(value: &str) -> String {
 }
 
 #[test]
-fn bridge_check_is_satisfied_with_the_file_of_both() {
+fn check_accepts_the_configuration_of_both_replicas() {
     let file = compose();
     for replica in REPLICAS {
         let environment = file["services"][replica]["environment"]

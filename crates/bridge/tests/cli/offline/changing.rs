@@ -96,7 +96,7 @@ async fn dead_letters_are_redriven_and_deleted_while_no_bridge_runs() {
 }
 
 #[tokio::test]
-async fn a_bridge_at_work_is_named_and_nothing_is_changed() {
+async fn an_offline_change_is_refused_while_a_bridge_runs() {
     let (folder, _journal) = a_folder().await;
     configured(folder.path());
     // The open journal writes its file `head` in the background, at any time.
@@ -117,7 +117,7 @@ async fn a_bridge_at_work_is_named_and_nothing_is_changed() {
 }
 
 #[test]
-fn where_there_is_no_journal_none_is_made() {
+fn an_offline_command_creates_no_journal() {
     let folder = tempfile::tempdir().unwrap();
     configured(folder.path());
     let answer = done(folder.path(), &["redrive --all --yes"]);
@@ -239,7 +239,7 @@ async fn i21_a_kill_in_the_middle_of_an_offline_redrive_loses_and_doubles_nothin
 }
 
 #[tokio::test]
-async fn who_interrupts_an_offline_redrive_is_told_how_far_it_came() {
+async fn an_interrupted_offline_redrive_reports_its_progress() {
     let folder = many(6_000).await;
     let mut child = redriving(folder.path());
     begun(folder.path(), &mut child).await;

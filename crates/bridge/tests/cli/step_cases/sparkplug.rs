@@ -101,7 +101,7 @@ fn i38_nodes_with_one_name_below_two_prefixes_keep_their_own_births() {
 }
 
 #[test]
-fn templates_quality_null_and_deaths_are_each_what_they_are() {
+fn sparkplug_templates_quality_null_values_and_deaths_are_decoded() {
     // The fields: 2 is the alias, 4 the type, 7 says null, 9 has properties, 10 an integer, and 18 a template.
     let template = |members: &[Vec<u8>], is_definition| {
         let members = members.iter().flat_map(|member| bytes_field(2, member));

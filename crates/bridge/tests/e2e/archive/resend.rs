@@ -158,7 +158,7 @@ async fn status_counts_dead_letters_by_reason_and_forgets_a_reason_that_has_none
 }
 
 #[tokio::test]
-async fn a_new_binding_gets_yesterday_and_no_other_binding_gets_anything() {
+async fn a_resend_to_a_new_binding_reaches_no_other_binding() {
     let line = Line::start(|config| config.topics(&["t/#"]).top(ARCHIVE)).await;
     let old = MessageCollector::start(line.destination.port(), "t/#").await;
     line.publish((0..50).map(|number| numbered("t/1", number, 64)))
@@ -190,7 +190,7 @@ async fn a_new_binding_gets_yesterday_and_no_other_binding_gets_anything() {
 }
 
 #[tokio::test]
-async fn a_resend_never_replaces_a_newer_retained_value() {
+async fn a_resend_never_replaces_a_newer_retained_message() {
     let mut line = Line::start(|config| config.top(ARCHIVE)).await;
     let value = |text: &'static str| RawPublish::new("state/door", text).retained();
     line.publish([value("old"), value("new")]).await;

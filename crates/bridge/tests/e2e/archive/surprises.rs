@@ -80,7 +80,7 @@ async fn nothing_is_sent_again_while_a_corrected_step_is_only_in_the_file() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn what_arrives_while_the_question_is_open_is_not_sent_again() {
+async fn messages_that_arrive_during_the_confirmation_prompt_are_not_resent() {
     let destination = Mosquitto::builder().config_line("max_packet_size 150");
     let (source, destination) = tokio::join!(Mosquitto::start(), destination.start());
     let line = Line::between(source, destination, |config| config.top(ARCHIVE)).await;
@@ -122,7 +122,7 @@ async fn what_arrives_while_the_question_is_open_is_not_sent_again() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn what_is_delivered_while_the_question_is_open_is_not_sent_again() {
+async fn messages_delivered_during_the_confirmation_prompt_are_not_resent() {
     let line = Line::start(|config| config.top(ARCHIVE)).await;
     line.publish([order(1, 90)]).await;
     line.drained(1).await;

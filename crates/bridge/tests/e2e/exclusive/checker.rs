@@ -183,7 +183,7 @@ pub(crate) fn in_the_logs(
 }
 
 #[test]
-fn the_checker_sees_two_at_once() {
+fn the_checker_detects_two_active_replicas() {
     let at = bridge_core::Timestamp::default();
     let event = |who, what| Event { at, who, what };
     let (a, b) = (Who::A, Who::B);

@@ -122,7 +122,7 @@ fn log(connections: &[&[&str]]) -> String {
 }
 
 #[test]
-fn the_last_of_a_broken_connection_may_come_again() {
+fn the_last_messages_of_a_lost_connection_may_be_repeated() {
     let log = log(&[&["a", "b", "c"], &["b", "c", "d"]]);
     let sent = Sent::read(&log, "me");
     assert_eq!((sent.topics().len(), sent.again()), (4, 2));
@@ -130,7 +130,7 @@ fn the_last_of_a_broken_connection_may_come_again() {
 }
 
 #[test]
-fn after_a_kill_the_last_of_a_life_may_come_again() {
+fn the_last_messages_before_a_kill_may_be_repeated() {
     let before = log(&[&["a", "b"], &["b", "c", "d"]]);
     let after = log(&[&["c", "d", "e"]]);
     let sent = Sent::read(&(before.clone() + &after), "me");
@@ -139,18 +139,18 @@ fn after_a_kill_the_last_of_a_life_may_come_again() {
 
 #[test]
 #[should_panic(expected = "twice on one connection")]
-fn one_connection_does_not_bring_the_same_twice() {
+fn a_repeat_on_the_same_connection_fails_the_check() {
     Sent::read(&log(&[&["a", "b", "a"]]), "me").every_repetition_has_a_cause(&[], 8);
 }
 
 #[test]
 #[should_panic(expected = "came again all the same")]
-fn what_was_answered_before_does_not_come_again() {
+fn a_repeat_of_an_acknowledged_message_fails_the_check() {
     Sent::read(&log(&[&["a", "b"], &["a"]]), "me").every_repetition_has_a_cause(&[], 8);
 }
 
 #[test]
 #[should_panic(expected = "came again after a cut")]
-fn no_more_comes_again_than_could_be_unanswered() {
+fn more_repeats_than_the_window_allows_fail_the_check() {
     Sent::read(&log(&[&["a", "b"], &["a", "b"]]), "me").every_repetition_has_a_cause(&[], 1);
 }

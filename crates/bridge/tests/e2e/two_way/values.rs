@@ -310,7 +310,7 @@ async fn a_plant_that_has_lost_its_values_gets_its_own_ones_back_from_the_hub() 
 }
 
 #[tokio::test]
-async fn i08_a_value_of_qos_0_that_a_dead_line_has_swallowed_is_sent_again() {
+async fn i08_a_retained_qos_0_message_lost_on_a_dead_connection_is_sent_again() {
     let always = BOTH.replace("#]", "#], qos: 0, retained_replays: always");
     for protocol in ["protocol: 5", "protocol: 3.1.1, bridge_bit: true"] {
         for (routes, restarts) in [(FORWARD, false), (&always, false), (&always, true)] {

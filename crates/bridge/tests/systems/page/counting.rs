@@ -18,7 +18,7 @@ const CUT_OFF: &str = "const ask = window.fetch; \
 
 #[tokio::test]
 #[ignore = "long suite: the gate opens the page only for the night call and for markup"]
-async fn what_was_not_counted_to_its_end_is_told_as_that_and_counted_whole_when_asked_for() {
+async fn an_incomplete_count_is_marked_and_completed_on_request() {
     let stage = Stage::start().await;
     let denied = ["1", "2", "3"].map(|text| RawPublish::new("sensors/boiler", text));
     stage.publish(denied).await;

@@ -43,7 +43,7 @@ fn line(topic: &str) -> RawPublish {
 
 #[tokio::test]
 #[ignore = "long suite: it measures the time of a search"]
-async fn the_night_call_answers_ten_fates_with_one_search_each() {
+async fn one_search_finds_each_of_ten_messages_with_different_outcomes() {
     let more = ", queue: { max_entries: 5, on_full: drop_newest }";
     let mut stage = Stage::with_cloud(more).await;
     let [pause, resume] =

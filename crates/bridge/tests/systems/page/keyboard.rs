@@ -31,7 +31,7 @@ async fn reach(desk: &Desk, key: &str, name: &str) {
 
 #[tokio::test]
 #[ignore = "long suite: the gate opens the page only for the night call and for markup"]
-async fn the_night_call_needs_no_mouse() {
+async fn an_incident_can_be_resolved_with_the_keyboard_alone() {
     let stage = Stage::start().await;
     stage
         .publish([
@@ -103,7 +103,7 @@ async fn the_night_call_needs_no_mouse() {
 
 #[tokio::test]
 #[ignore = "long suite: the gate opens the page only for the night call and for markup"]
-async fn what_is_over_and_goes_from_the_list_does_not_take_the_focus_along() {
+async fn the_focus_stays_when_an_ended_condition_leaves_the_list() {
     let mut stage = Stage::start().await;
     stage.publish([RawPublish::new("sensors/kiln", "1")]).await;
     stage.dead_letters(1).await;

@@ -9,7 +9,7 @@ use crate::page::stage::{Stage, TOKEN, TOO_LARGE, subscriber, until_topic};
 const READING: &str = r#"{"value":412.80,"unit":"C"}"#;
 
 #[tokio::test]
-async fn the_night_call_finds_reads_mends_and_redrives_what_an_acl_denied() {
+async fn an_operator_finds_and_redrives_messages_that_an_acl_denied() {
     let stage = Stage::start().await;
     let mut at_cloud = subscriber(&stage.cloud).await;
     let mut at_historian = subscriber(&stage.historian).await;
@@ -83,7 +83,7 @@ async fn the_night_call_finds_reads_mends_and_redrives_what_an_acl_denied() {
 
 #[tokio::test]
 #[ignore = "long suite: the gate opens the page only for the night call and for markup"]
-async fn what_is_refused_again_and_what_somebody_else_moved_is_told_for_each() {
+async fn a_redrive_shows_which_entries_were_refused_again_or_already_moved() {
     let stage = Stage::start().await;
     let denied = ["a", "b", "c"].map(|n| RawPublish::new(format!("sensors/{n}"), n.to_owned()));
     stage.publish(denied).await;
@@ -150,7 +150,7 @@ async fn what_is_refused_again_and_what_somebody_else_moved_is_told_for_each() {
 
 #[tokio::test]
 #[ignore = "long suite: the gate opens the page only for the night call and for markup"]
-async fn what_is_refused_again_is_told_with_its_reason_and_the_new_dead_letter() {
+async fn a_message_refused_again_is_shown_with_its_reason_and_the_new_dead_letter() {
     let stage = Stage::start().await;
     let large = "long ".repeat(TOO_LARGE / 5);
     stage

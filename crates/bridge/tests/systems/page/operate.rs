@@ -60,7 +60,7 @@ async fn a_binding_is_paused_and_resumed_and_a_test_message_tells_what_became_of
 
 #[tokio::test]
 #[ignore = "long suite: the gate opens the page only for the night call and for markup"]
-async fn very_many_become_a_job_that_tells_how_far_it_is() {
+async fn a_large_selection_becomes_a_job_that_shows_its_progress() {
     // A part of a burst goes through the queue, and is deferred first.
     let stage = Stage::with_cloud(", deferred: { window: 1s, retry_interval: 1s }").await;
     let mut at_cloud = subscriber(&stage.cloud).await;
@@ -103,7 +103,7 @@ async fn very_many_become_a_job_that_tells_how_far_it_is() {
 
 #[tokio::test]
 #[ignore = "long suite: the gate opens the page only for the night call and for markup"]
-async fn a_job_that_gets_no_further_says_where_and_why_until_it_does() {
+async fn a_stalled_job_shows_where_and_why_until_it_continues() {
     let bounds = ", queue: { max_entries: 4 }, dead_letters: { max_entries: 5 }";
     let stage = Stage::with_cloud(bounds).await;
     let denied = (0..5).map(|n| RawPublish::new("sensors/boiler", n.to_string()));

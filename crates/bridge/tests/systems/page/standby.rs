@@ -8,7 +8,7 @@ use crate::page::stage::TOKEN;
 
 #[tokio::test]
 #[ignore = "long suite: the gate opens the page only for the night call and for markup"]
-async fn an_instance_that_stands_by_says_so_and_is_in_no_trouble() {
+async fn a_standby_is_shown_as_standby_and_not_as_a_problem() {
     let broker = Mosquitto::start().await;
     let shared = tempdir().unwrap();
     let lease = shared.path().join("lease");

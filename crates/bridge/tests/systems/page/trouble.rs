@@ -39,7 +39,7 @@ async fn the_page_logs_in_while_wrong_tokens_come_from_its_address() {
 
 #[tokio::test]
 #[ignore = "long suite: the gate opens the page only for the night call and for markup"]
-async fn a_session_that_ends_asks_for_the_token_and_goes_on_where_one_was() {
+async fn an_expired_login_asks_for_the_token_and_returns_to_the_same_view() {
     let stage = Stage::start().await;
     let desk = Desk::logged_in(&stage).await;
     desk.go("#/dead-letters?search=sensors/kiln").await;
@@ -58,7 +58,7 @@ async fn a_session_that_ends_asks_for_the_token_and_goes_on_where_one_was() {
 
 #[tokio::test]
 #[ignore = "long suite: the gate opens the page only for the night call and for markup"]
-async fn a_bridge_that_does_not_answer_is_told_and_so_is_its_return() {
+async fn the_page_shows_when_the_bridge_stops_answering_and_when_it_is_back() {
     let mut stage = Stage::start().await;
     let desk = Desk::logged_in(&stage).await;
     stage.bridge.kill().await;
@@ -86,7 +86,7 @@ async fn a_bridge_that_does_not_answer_is_told_and_so_is_its_return() {
 
 #[tokio::test]
 #[ignore = "long suite: the gate opens the page only for the night call and for markup"]
-async fn a_session_without_its_broker_is_what_needs_attention() {
+async fn a_disconnected_session_is_shown_as_a_problem() {
     let mut stage = Stage::start().await;
     stage.historian.stop().await;
     let desk = Desk::logged_in(&stage).await;

@@ -69,7 +69,7 @@ async fn i08_an_older_retained_message_of_a_lost_replica_does_not_replace_a_newe
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_redrive_after_a_restart_does_not_replace_a_newer_retained_value() {
+async fn a_redrive_after_a_restart_does_not_replace_a_newer_retained_message() {
     let mut group = Group::start(2, Reading::Exclusive).await;
     let (active, port) = (group.active().await, group.destination.port());
     let standby = group

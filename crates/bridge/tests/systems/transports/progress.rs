@@ -43,7 +43,7 @@ async fn receives(url: &str, timeouts: &str) {
 
 #[tokio::test]
 #[ignore = "long suite: it waits for timeouts of several seconds"]
-async fn a_large_message_crosses_a_narrow_line_to_redis_and_back() {
+async fn a_large_message_crosses_a_slow_network_to_redis_and_back() {
     let redis = RedisServer::start().await;
     let (url, proxy) = redis.destination();
     sends(&url, proxy, RedisServer::BINDING).await;
@@ -53,7 +53,7 @@ async fn a_large_message_crosses_a_narrow_line_to_redis_and_back() {
 #[cfg(feature = "kafka")]
 #[tokio::test]
 #[ignore = "long suite: it waits for timeouts of several seconds"]
-async fn a_large_message_crosses_a_narrow_line_to_kafka_and_back() {
+async fn a_large_message_crosses_a_slow_network_to_kafka_and_back() {
     let kafka = bridge_testkit::systems::Tansu::start().await;
     kafka.create("large", 1).await;
     let (url, proxy) = kafka.destination();
@@ -65,7 +65,7 @@ async fn a_large_message_crosses_a_narrow_line_to_kafka_and_back() {
 
 #[tokio::test]
 #[ignore = "long suite: it waits for timeouts of several seconds"]
-async fn a_large_request_crosses_a_narrow_line_to_an_http_server() {
+async fn a_large_request_crosses_a_slow_network_to_an_http_server() {
     let app = HttpApp::start().await;
     let proxy = Proxy::start(app.port()).await;
     sends(

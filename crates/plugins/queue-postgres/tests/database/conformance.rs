@@ -269,7 +269,7 @@ fn i08_the_database_is_asked_for_a_retained_topic_that_the_store_has_forgotten()
 }
 
 #[test]
-fn i08_who_adopts_a_queue_knows_which_retained_messages_are_old() {
+fn i08_a_replica_that_adopts_a_queue_knows_which_retained_messages_are_old() {
     let runtime = Runtime::new().unwrap();
     let server = runtime.block_on(Postgres::start());
     let gone = UnderTest::new(&server, &runtime);

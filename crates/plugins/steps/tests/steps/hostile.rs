@@ -252,7 +252,7 @@ fn i25_deep_recursion_is_stopped() {
 }
 
 #[test]
-fn i25_a_regular_expression_is_paid_for_its_worst_case() {
+fn i25_a_regular_expression_is_charged_for_its_worst_case() {
     let text = "a".repeat(20_000);
     assert_all_stopped(&[
         ("gsub(\"a*b|a\"; \"\")", &text, FUEL),

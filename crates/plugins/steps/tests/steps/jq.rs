@@ -190,7 +190,7 @@ fn an_operator_that_jaq_would_group_in_another_way_needs_parentheses() {
 }
 
 #[test]
-fn what_the_versions_of_jq_do_not_all_have_is_as_in_the_newest() {
+fn where_jq_versions_differ_the_newest_is_followed() {
     for (source, expected) in [
         ("pick(.a.b, .c[1])", r#"{"a":{"b":1},"c":[null,5]}"#),
         (".c[] |= select(. > 4) | .c", "[5]"),

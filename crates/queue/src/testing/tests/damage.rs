@@ -186,7 +186,7 @@ fn each_page_of_a_segment_may_be_zeroed() {
 }
 
 #[test]
-fn a_payload_that_holds_a_frame_is_no_frame() {
+fn a_frame_inside_a_payload_is_not_read_as_a_record() {
     let (disk, path, bytes, frames) = ten();
     // The payload contains a frame of this segment and one of another segment. The frame around it
     // is then damaged.
@@ -386,7 +386,7 @@ fn i25_a_batch_that_is_being_written_while_someone_looks_is_a_torn_tail() {
 /// first record of the next batch, there are random bytes and valid records of the failed batch. No
 /// number is missing there.
 #[test]
-fn i14_a_gap_in_which_no_record_is_missing_hides_nothing_later() {
+fn i14_records_after_a_gap_without_missing_numbers_are_still_read() {
     let (disk, path, bytes, frames) = ten();
     disk.take(&crate::disk::FolderLayout::new(&folder()).head());
     let (header, _) = SegmentHeader::find(&bytes).unwrap();
@@ -412,7 +412,7 @@ fn i14_a_gap_in_which_no_record_is_missing_hides_nothing_later() {
 }
 
 #[test]
-fn a_hole_too_small_for_what_is_missing_hides_nothing_later() {
+fn records_after_a_gap_smaller_than_the_missing_records_are_still_read() {
     let disk = SimDisk::default();
     let (journal, _) = open(&disk);
     for number in 0..40 {

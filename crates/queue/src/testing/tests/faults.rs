@@ -159,7 +159,7 @@ fn a_journal_opens_on_a_full_disk() {
 }
 
 #[test]
-fn a_failed_sync_seals_the_segment_and_what_it_was_for_has_no_effect() {
+fn a_failed_sync_seals_the_segment_and_its_requests_have_no_effect() {
     for (syncs, cuts) in [(1, 0), (2, 0), (3, 0)] {
         let disk = SimDisk::default();
         let (journal, _) = open(&disk);

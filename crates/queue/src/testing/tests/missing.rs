@@ -45,7 +45,7 @@ fn told_once(disk: &SimDisk) -> RecoveryReport {
 }
 
 #[test]
-fn i14_the_newest_segment_is_missed_too() {
+fn i14_a_missing_newest_segment_is_reported() {
     let (disk, files, total) = four();
     let (newest, _) = files.last().unwrap();
     disk.take(newest);
@@ -65,7 +65,7 @@ fn i14_the_newest_segment_is_missed_too() {
 }
 
 #[test]
-fn i14_a_journal_of_which_nothing_is_left_is_missed() {
+fn i14_the_loss_of_all_segments_is_reported() {
     let (disk, files, _) = four();
     for (path, _) in &files {
         disk.take(path);
@@ -149,7 +149,7 @@ fn an_older_copy_of_the_journal_is_noticed() {
 }
 
 #[test]
-fn a_segment_of_which_nothing_was_needed_is_not_missed() {
+fn a_missing_segment_that_was_not_needed_is_not_reported() {
     let disk = SimDisk::default();
     let (journal, _) = open(&disk);
     let mut seqs = Vec::new();

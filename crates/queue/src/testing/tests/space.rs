@@ -54,7 +54,7 @@ fn a_drained_backlog_leaves_one_segment() {
 }
 
 #[test]
-fn a_few_that_stay_do_not_pin_the_disk() {
+fn a_few_remaining_messages_do_not_keep_whole_segments_on_disk() {
     let disk = SimDisk::default();
     let (mut journal, _) = open(&disk);
     let dead = |number: u64| number.is_multiple_of(50);
@@ -110,7 +110,7 @@ fn a_few_that_stay_do_not_pin_the_disk() {
 /// before the settle is on disk, the message would be back in the queue after a power cut, as if it
 /// had never been refused.
 #[test]
-fn i09_a_segment_goes_only_after_the_disk_knows_why_it_may() {
+fn i09_a_segment_is_deleted_only_after_its_settles_are_durable() {
     let disk = SimDisk::default();
     let options = JournalOptions {
         // Settles are written only together with something else.
@@ -192,7 +192,7 @@ fn compaction_is_retried_even_if_nothing_is_written() {
 
 /// A reader stops at an empty page, so a page must not be empty while there are more entries.
 #[test]
-fn a_page_is_empty_only_when_nothing_is_left_whatever_goes_meanwhile() {
+fn a_page_is_empty_only_at_the_end_even_if_entries_are_removed_during_the_read() {
     let reads = [
         (ReadFrom::After(None), 0),
         (ReadFrom::Before(None), 1),
@@ -257,7 +257,7 @@ fn a_page_is_empty_only_when_nothing_is_left_whatever_goes_meanwhile() {
 /// While messages keep coming, unneeded segments stay for a while, but only as long as there is
 /// space.
 #[test]
-fn i14_a_disk_is_not_full_while_something_on_it_can_go() {
+fn i14_a_full_disk_is_reported_only_after_unneeded_segments_are_deleted() {
     let disk = SimDisk::default();
     disk.set_capacity(Some(150_000));
     let options = JournalOptions {

@@ -297,13 +297,13 @@ fn shape(op: &DiskOp) -> (u8, usize, usize) {
 }
 
 #[test]
-fn i07_random_lives_in_one_thread_agree_with_a_model_and_can_be_had_again() {
+fn i07_random_runs_in_one_thread_agree_with_a_model_and_are_reproducible() {
     many_lives(20);
 }
 
 #[test]
 #[ignore = "long suite: it takes 200 runs"]
-fn i07_random_lives_in_one_thread_agree_with_a_model_in_200_runs() {
+fn i07_random_runs_in_one_thread_agree_with_a_model_in_200_runs() {
     many_lives(200);
 }
 

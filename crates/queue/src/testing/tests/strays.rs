@@ -78,7 +78,7 @@ fn i14_an_old_copy_of_a_retired_segment_does_not_keep_the_journal_from_opening()
 }
 
 #[test]
-fn i14_a_name_of_passage_that_is_taken_costs_no_segment() {
+fn i14_a_temporary_name_that_is_in_use_loses_no_segment() {
     let disk = filled(400);
     let files: Vec<(PathBuf, Vec<u8>)> = segments(&disk).into_iter().collect();
     let [(a, of_a), (b, of_b), (c, of_c), ..] = &files[..] else {

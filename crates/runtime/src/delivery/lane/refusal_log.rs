@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn no_number_of_topics_silences_the_log_for_good() {
+    fn many_refused_topics_do_not_suppress_the_log_permanently() {
         let mut announced = RefusalLog::new(u64::MAX);
         let mut named = 0;
         for minute in 0..10 {

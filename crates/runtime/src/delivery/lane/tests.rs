@@ -355,7 +355,7 @@ fn i09_stored_messages_become_dead_letters_beyond_the_disk_budget_but_later_ones
 }
 
 #[test]
-fn every_state_answers_every_event() {
+fn every_event_causes_the_expected_transition_in_every_state() {
     const NO_VERDICT: [&str; 4] = [
         "refused for now",
         "never sent",
@@ -478,7 +478,7 @@ fn in_state(state: &str) -> (LaneHarness, EntryHandle) {
 }
 
 #[test]
-fn i09_a_read_that_is_faster_than_the_answer_to_a_write_doubles_nothing() {
+fn i09_a_read_that_completes_before_the_write_is_answered_causes_no_duplicate() {
     let (mut table, handle) = in_state("writing, live");
     table.lane.redriven(0, Some(Seq::new(7)));
     assert!(matches!(table.next(), Some(LaneEffect::Read(..))));
@@ -511,7 +511,7 @@ fn i08_an_older_copy_of_a_message_that_is_being_written_is_sent_in_its_place() {
 }
 
 #[test]
-fn i08_what_is_in_the_store_goes_before_what_has_arrived_and_a_lost_message_before_both() {
+fn i08_stored_messages_are_sent_before_new_ones_even_after_a_failed_offer() {
     let mut table = LaneHarness::new(2);
     table.lane.set_link(UP);
     let no_queue = usage(0);
@@ -562,7 +562,7 @@ fn a_delivered_message_counts_with_its_time_in_the_queue_and_a_clock_that_is_set
 }
 
 #[tokio::test]
-async fn a_message_of_qos_0_was_sent_and_nobody_knows_whether_it_was_accepted() {
+async fn a_qos_0_message_is_recorded_as_sent_and_not_as_delivered() {
     let mut table = LaneHarness::new(1);
     let mut tap = table.lane.config.taps.tap_outcomes(1).unwrap();
     table.lane.set_link(UP);
@@ -611,7 +611,7 @@ fn reconnect(table: &mut LaneHarness, epoch: u64) {
 }
 
 #[test]
-fn i11_a_look_for_others_goes_on_behind_one_that_has_expired() {
+fn i11_the_search_for_another_topic_to_probe_skips_an_expired_message() {
     let mut table = suspicious(|n| {
         let mut entry = entry(n);
         let mut other = (*message(n, "other")).clone();
@@ -628,7 +628,7 @@ fn i11_a_look_for_others_goes_on_behind_one_that_has_expired() {
 }
 
 #[test]
-fn i08_what_was_found_goes_before_what_follows_of_its_topic_also_when_it_comes_back() {
+fn i08_a_probe_that_was_not_sent_is_offered_again_before_later_messages_of_its_topic() {
     let mut table = suspicious(|n| {
         let mut entry = entry(n);
         if n > 600 {
@@ -646,7 +646,7 @@ fn i08_what_was_found_goes_before_what_follows_of_its_topic_also_when_it_comes_b
 /// Two messages of the queue end the connection, each sent alone, and there is no third topic to
 /// show that the connection works.
 #[test]
-fn i11_a_look_for_others_begins_anew_when_one_comes_back() {
+fn i11_two_suspected_topics_do_not_wait_for_each_other_for_ever() {
     let mut table = suspicious(|n| {
         let mut entry = entry(n);
         if n == 2 || n == 603 {
@@ -664,7 +664,7 @@ fn i11_a_look_for_others_begins_anew_when_one_comes_back() {
 
 /// Messages of other topics show whether the first message is at fault.
 #[test]
-fn i08_an_arrival_does_not_pass_an_older_one_that_is_on_its_way_to_the_queue() {
+fn i08_a_new_message_does_not_overtake_an_older_one_that_is_being_stored() {
     let mut table = LaneHarness::new(1);
     for epoch in 1..=2 {
         reconnect(&mut table, epoch);
@@ -690,7 +690,7 @@ fn i08_an_arrival_does_not_pass_an_older_one_that_is_on_its_way_to_the_queue() {
 /// A retained message never gets an answer, and the source sends nothing more until the newer one
 /// has settled.
 #[test]
-fn i11_a_newer_retained_value_does_not_wait_for_one_that_is_never_answered() {
+fn i11_a_newer_retained_message_does_not_wait_for_one_that_is_never_answered() {
     fn retained(n: u64) -> Arc<StoredMessage> {
         let mut value = (*message(n, "t")).clone();
         value.message.retain = true;
@@ -730,7 +730,7 @@ fn i11_a_newer_retained_value_does_not_wait_for_one_that_is_never_answered() {
 }
 
 #[test]
-fn i08_the_retry_of_an_old_value_waits_for_the_answer_to_a_newer_one() {
+fn i08_the_retry_of_an_old_retained_message_waits_for_the_answer_to_a_newer_one() {
     let mut table = LaneHarness::new(1);
     table.configure(|config| config.spec.retain = RetainPolicy::Always);
     table.lane.set_link(UP);
@@ -790,7 +790,7 @@ fn i12_the_head_is_blocked_also_when_an_older_message_was_accepted_after_its_ref
 }
 
 #[test]
-fn a_redrive_has_its_topic_tried_at_once_also_where_that_may_cost_the_connection() {
+fn a_redrive_retries_its_topic_at_once_even_if_the_broker_may_close_the_connection() {
     let (topic, now) = (Topic::parse("t").unwrap(), Duration::from_secs(5));
     let mut scheduler = Scheduler::default();
     let reason = Reason::Broker(ReasonCode::NOT_AUTHORIZED);
@@ -811,7 +811,7 @@ fn a_redrive_has_its_topic_tried_at_once_also_where_that_may_cost_the_connection
 /// The first attempt with message 1 failed without a verdict, so it is deferred after newer
 /// messages of its topic.
 #[test]
-fn i11_a_message_that_joins_its_key_late_is_offered() {
+fn i11_a_message_deferred_after_newer_ones_of_its_key_is_still_offered() {
     let (topic, mut scheduler) = (Topic::parse("t").unwrap(), Scheduler::default());
     let reason = Reason::Broker(ReasonCode::NOT_AUTHORIZED);
     let position = |seq| SendOrder::Stored(Seq::new(seq));
@@ -844,7 +844,7 @@ fn a_redrive_finds_room_while_others_leave_the_queue() {
 }
 
 #[test]
-fn i20_a_refused_message_is_held_if_the_store_fails_or_hangs_and_not_if_it_is_slow() {
+fn i20_a_dead_letter_is_reported_as_stuck_if_the_store_fails_or_hangs_but_not_if_it_is_slow() {
     let (mut table, handle) = in_state("memory, given up");
     table.lane.advance_time(at(60), ClockJumps::default);
     let held = |table: &LaneHarness| {
@@ -865,7 +865,7 @@ fn i20_a_refused_message_is_held_if_the_store_fails_or_hangs_and_not_if_it_is_sl
 /// The queue is full, its first message is blocked, and the destination can be reached. Nothing
 /// makes room any more.
 #[test]
-fn i07_a_stop_does_not_wait_for_room_that_nobody_makes() {
+fn i07_a_stop_does_not_wait_for_room_in_a_full_and_blocked_queue() {
     let mut table = LaneHarness::new(1_000);
     table.lane.set_link(UP);
     while let Some(handle) = table.offer() {
@@ -922,7 +922,7 @@ fn i31_a_destination_that_hangs_is_not_live_and_a_stop_does_not_wait_for_it() {
 }
 
 #[test]
-fn i07_a_stop_waits_for_room_that_a_deferral_makes() {
+fn i07_a_stop_waits_if_a_pending_deferral_will_free_room_in_the_queue() {
     let mut table = LaneHarness::new(1_000);
     table.lane.set_link(UP);
     let refused = table.offer().unwrap();
@@ -944,7 +944,7 @@ fn i07_a_stop_waits_for_room_that_a_deferral_makes() {
 }
 
 #[test]
-fn i20_nothing_is_known_of_a_message_that_has_ended() {
+fn i20_no_state_remains_after_a_message_has_settled() {
     let mut table = LaneHarness::new(3);
     table.lane.set_link(UP);
     for code in [0x97, 0x97, 0x00, 0x90, 0x87, 0x00] {

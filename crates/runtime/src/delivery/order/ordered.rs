@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_behaves_like_a_b_tree_and_gives_its_room_back() {
+    fn the_map_behaves_like_a_b_tree_and_frees_unused_capacity() {
         let mut random = StdRng::seed_from_u64(1);
         let (mut map, mut model) = (OrderedMap::default(), BTreeMap::new());
         for step in 0..3_000 {

@@ -55,7 +55,7 @@ fn i06_two_outages_with_a_moment_of_service_between_them_make_no_dead_letter() {
 }
 
 #[test]
-fn i06_without_others_the_third_stable_connection_is_a_refusal() {
+fn i06_without_other_traffic_three_closes_of_stable_connections_count_as_a_refusal() {
     let mut case = Case::default();
     case.ends_at_once();
     let stable = (MINUTE, MINUTE / 10);

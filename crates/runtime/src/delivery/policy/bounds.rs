@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn i13_messages_on_their_way_count_against_the_bounds() {
+    fn i13_pending_messages_count_against_the_bounds() {
         for fits in [StoreBounds::fit_queue, StoreBounds::fit_dead_letters] {
             assert!(fits(&bounds(4, 3), messages(2), 1));
             assert!(!fits(&bounds(4, 3), messages(3), 1));

@@ -424,7 +424,7 @@ mod tests {
     }
 
     #[test]
-    fn i06_a_key_over_its_quota_steps_aside_after_three_seconds() {
+    fn i06_a_key_over_its_quota_stops_blocking_other_keys_after_three_seconds() {
         let quota = Reason::Broker(ReasonCode::new(0x97));
         let fault = DestinationFault::new(FaultKind::Overload, quota, None);
         let mut fixture = fixture();

@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn each_mode_has_its_time_to_write() {
+    fn the_time_of_a_write_depends_on_the_delivery_mode() {
         let policy = WritePolicy::default();
         let modes = [Outbox, StoreAndForward];
         let due = |is_halted| modes.map(|mode| due(&policy, mode, is_halted));

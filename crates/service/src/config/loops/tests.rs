@@ -134,7 +134,7 @@ fn a_loop_of_routes_with_many_filters_is_found_in_its_first_round() {
 }
 
 #[test]
-fn brokers_that_stand_in_for_one_another_close_a_loop() {
+fn a_loop_through_failover_brokers_is_found() {
     let routes = [
         route(1, "x", &["a/#"], &[("y", "{topic}")]),
         route(2, "z", &["a/#"], &[("x", "{topic}")]),
@@ -154,7 +154,7 @@ fn brokers_that_stand_in_for_one_another_close_a_loop() {
 }
 
 #[test]
-fn a_loop_says_the_way_of_its_first_round() {
+fn a_loop_error_shows_the_path_of_its_first_round() {
     let routes = [
         route(1, "x", &["a/#"], &[("y", "b/{topic}")]),
         route(2, "y", &["b/#"], &[("z", "{topic[1..]}")]),

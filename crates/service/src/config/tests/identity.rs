@@ -135,7 +135,7 @@ fn a_shared_subscription_on_an_exclusive_session_is_pointless() {
 }
 
 #[test]
-fn client_ids_that_some_brokers_do_not_take_are_doubted() {
+fn client_ids_that_some_brokers_refuse_get_a_warning() {
     let id = |id: &str, more: &str| {
         let text = session(more, "x").replace("client_id: a", &format!("client_id: \"{id}\""));
         warnings(&text)
@@ -206,7 +206,7 @@ fn said_on(host: &dyn Host, suffix: &str) -> Vec<(bool, String)> {
 }
 
 #[test]
-fn i15_a_hostname_that_is_none_fails_the_start() {
+fn i15_an_invalid_hostname_fails_the_start() {
     for (hostname, why) in [
         ("", "it is empty"),
         ("a\nb", "it contains the control character '\\n'"),
@@ -222,7 +222,7 @@ fn i15_a_hostname_that_is_none_fails_the_start() {
 }
 
 #[test]
-fn i15_a_nonce_without_randomness_is_told() {
+fn i15_a_nonce_without_randomness_is_reported() {
     let said = said_on(&Odd("edge"), "nonce");
     let [(false, problem)] = said.as_slice() else {
         panic!("one warning, not {said:?}");

@@ -52,7 +52,7 @@ fn brokers_are_one_or_a_list() {
 }
 
 #[test]
-fn every_field_of_a_way_reaches_its_place() {
+fn every_connection_field_is_copied_to_its_setting() {
     let authority = CertificateAuthority::new();
     let CertifiedKeyFiles { certificate, key } = authority.client("bridge");
     let ca = authority.certificate();
@@ -132,7 +132,7 @@ status: {{ topic: bridges/b, online: up, offline: down }}"#,
 }
 
 #[test]
-fn what_a_way_leaves_open_is_a_warning() {
+fn insecure_connection_settings_get_a_warning() {
     for (fields, expected) in [
         ("url: mqtts://h", None),
         (
@@ -182,7 +182,7 @@ fn what_a_way_leaves_open_is_a_warning() {
 }
 
 #[test]
-fn what_mqtt_3_1_1_cannot_say_is_said_of_what_it_touches() {
+fn a_limit_of_mqtt_3_1_1_is_reported_only_where_it_applies() {
     let unsaid = |text: &str| -> String {
         let (config, report) = validate(text);
         assert!(config.is_some(), "{}", report.render(ColorMode::Plain));
@@ -234,7 +234,7 @@ fn a_client_id_is_as_long_as_its_protocol_allows() {
 }
 
 #[test]
-fn a_window_is_narrow_where_a_broker_cannot_ask_for_it() {
+fn the_default_window_is_small_on_mqtt_3_1_1() {
     let window = |fields: &str| session(fields).max_in_flight.get();
     assert_eq!(window("url: mqtts://h"), 1000);
     assert_eq!(window("url: mqtts://h\nprotocol: 3.1.1"), 20);
@@ -251,7 +251,7 @@ fn a_window_is_narrow_where_a_broker_cannot_ask_for_it() {
 }
 
 #[test]
-fn places_that_are_shared_are_known() {
+fn sessions_that_share_a_client_id_or_status_topic_at_one_broker_are_detected() {
     let refused = |fields: &str, with: &str| {
         let text = text(fields).replace("client_id: a }", with);
         let (config, report) = validate(&text);

@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use super::*;
 
 #[test]
-fn a_maze_of_aliases_is_no_deeper_than_its_bound() {
+fn nested_aliases_respect_the_depth_limit() {
     let mut text = "a0: &a0 x\n".to_owned();
     for level in 1..2_000 {
         let below = level - 1;

@@ -123,7 +123,7 @@ fn missing_connack_properties_have_the_defaults_of_the_standard() {
 }
 
 #[test]
-fn a_refusal_in_the_words_of_3_1_1_is_understood_on_either_protocol() {
+fn a_refusal_in_the_format_of_3_1_1_is_decoded_on_either_protocol() {
     let both = [
         (1, 0x84),
         (2, 0x85),

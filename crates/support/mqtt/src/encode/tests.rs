@@ -108,7 +108,7 @@ fn understood(protocol: Protocol, connect: &Connect) -> codec::RawConnect {
 
 proptest! {
     #[test]
-    fn a_publish_says_all_that_the_protocol_lets_it_say_in_as_many_bytes_as_announced(
+    fn a_publish_encodes_all_fields_of_its_protocol_and_has_the_computed_size(
         protocol in protocol(),
         message in message(),
         packet_id in 1..u16::MAX,
@@ -123,7 +123,7 @@ proptest! {
     }
 
     #[test]
-    fn a_connect_says_all_that_the_protocol_lets_it_say(
+    fn a_connect_encodes_all_fields_of_its_protocol(
         protocol in protocol(),
         said in any_connect(),
     ) {
@@ -177,7 +177,7 @@ proptest! {
     }
 
     #[test]
-    fn acknowledgements_and_goodbyes_say_why_on_mqtt_5_alone(
+    fn acknowledgements_and_disconnects_have_reason_codes_only_on_mqtt_5(
         protocol in protocol(),
         packet_id in any::<u16>(),
         code in any::<u8>(),
@@ -227,7 +227,7 @@ fn limits_that_the_standard_forbids_are_not_sent() {
 }
 
 #[test]
-fn a_bridge_says_so_in_a_bit_of_the_protocol_level_that_mqtt_5_does_not_have() {
+fn the_bridge_bit_is_set_in_the_protocol_level_except_on_mqtt_5() {
     let mut as_bridge = Connect::new("c");
     as_bridge.bridge = true;
     for (protocol, level) in [(Protocol::V311, 0x84), (Protocol::V5, 5)] {
@@ -239,7 +239,7 @@ fn a_bridge_says_so_in_a_bit_of_the_protocol_level_that_mqtt_5_does_not_have() {
 type Change = fn(&mut Properties, String);
 
 #[test]
-fn i05_a_text_that_is_too_long_or_none_fits_into_no_packet() {
+fn i05_a_string_that_is_too_long_or_invalid_cannot_be_encoded() {
     let longest = "x".repeat(MAX_TEXT);
     let too_long = "x".repeat(MAX_TEXT + 1);
     let with = |change: Change, text: &str| {

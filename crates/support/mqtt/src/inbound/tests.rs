@@ -221,7 +221,7 @@ fn an_acknowledgement_that_was_not_read_is_given_again() {
 }
 
 #[test]
-fn what_comes_after_all_that_was_open_is_new_even_with_an_id_and_content_of_before() {
+fn a_message_after_all_redeliveries_is_new_even_with_a_known_id_and_content() {
     let (mut side, ids) = half_acknowledged(1);
     for id in &ids[5..] {
         assert_eq!(side.again(*id), ArrivalKind::Duplicate);
@@ -230,7 +230,7 @@ fn what_comes_after_all_that_was_open_is_new_even_with_an_id_and_content_of_befo
 }
 
 #[test]
-fn what_comes_out_of_its_turn_is_new() {
+fn a_message_outside_the_order_of_redelivery_is_new() {
     let (mut side, ids) = half_acknowledged(1);
     assert_eq!(side.again(ids[5]), ArrivalKind::Duplicate);
     assert!(is_new(side.again(ids[4])));
@@ -243,7 +243,7 @@ fn what_comes_out_of_its_turn_is_new() {
 /// The broker may repeat the messages of a shared subscription in any order (MQTT 5 §4.6), the new
 /// ones before the old ones.
 #[test]
-fn i07_where_a_few_ids_are_taken_in_turns_one_that_comes_first_may_mean_a_new_message() {
+fn i07_if_the_broker_cycles_through_few_ids_an_acknowledged_id_may_be_a_new_message() {
     let mut side = InboundHarness::new();
     let tickets: Vec<_> = (1..=6).map(|id| side.fresh(id)).collect();
     for ticket in tickets.into_iter().take(4) {
@@ -259,7 +259,7 @@ fn i07_where_a_few_ids_are_taken_in_turns_one_that_comes_first_may_mean_a_new_me
 }
 
 #[test]
-fn i07_an_id_is_past_only_where_enough_others_were_taken_in_turns_before_it() {
+fn i07_an_acknowledged_id_counts_as_a_duplicate_only_after_ids_have_risen_long_enough() {
     for (id, past) in [(1, false), (9, false), (10, true), (19, true)] {
         let mut side = InboundHarness::new();
         let count = IN_FLIGHT + 20;
@@ -275,7 +275,7 @@ fn i07_an_id_is_past_only_where_enough_others_were_taken_in_turns_before_it() {
 }
 
 #[test]
-fn where_ids_are_taken_again_at_once_an_acknowledged_one_means_a_new_message() {
+fn if_the_broker_reuses_ids_at_once_an_acknowledged_id_is_a_new_message() {
     // The ids are 1, 2, 3, 4, 1, 2 and so on. Each id is free again when it is reused.
     let mut side = InboundHarness::new();
     let mut tickets = VecDeque::new();

@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn while_a_look_up_does_not_return_there_is_no_other() {
+    async fn a_hanging_dns_lookup_is_not_started_twice() {
         let (begun, returns) = (Arc::new(AtomicUsize::new(0)), Arc::new(Barrier::new(2)));
         let found = SocketAddr::from(([127, 0, 0, 1], 1883));
         let hanging = || {

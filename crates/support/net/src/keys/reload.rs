@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn a_renewed_file_is_believed_when_it_was_seen_twice() {
+    fn a_changed_file_is_used_after_it_was_read_twice() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("number");
         std::fs::write(&path, "1").unwrap();
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_of_no_use_leaves_the_old_value_and_is_told_once() {
+    fn an_invalid_file_keeps_the_old_value_and_is_reported_once() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("number");
         std::fs::write(&path, "1").unwrap();

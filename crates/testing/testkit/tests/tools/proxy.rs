@@ -128,7 +128,7 @@ async fn a_half_open_connection_is_silent_and_a_new_one_works() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_long_line_takes_in_what_it_will_deliver_later() {
+async fn a_high_latency_link_takes_in_what_it_will_deliver_later() {
     let broker = in_memory();
     let proxy = Proxy::start(broker.port()).await;
     let mut client = RawClient::connect(proxy.port(), "c").await.unwrap();

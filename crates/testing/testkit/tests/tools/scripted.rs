@@ -139,7 +139,7 @@ async fn an_expectation_of_a_script_that_does_not_hold_fails_the_test() {
 }
 
 #[tokio::test]
-async fn a_client_of_mqtt_3_1_1_is_spoken_to_in_its_own_words() {
+async fn a_client_of_mqtt_3_1_1_gets_packets_of_that_version() {
     let behaviour = Behaviour::new()
         .connack([RawProperty::ReceiveMaximum(2)])
         .reply(|received| match received.publish.text() {

@@ -568,7 +568,7 @@ mod tests {
     }
 
     #[test]
-    fn i27_what_one_broker_refuses_another_is_asked_for() {
+    fn i27_a_filter_that_one_broker_refuses_is_requested_from_another() {
         let mut planner =
             SubscribePlanner::new(Protocol::V5, Backoff::try_new(SECOND, SECOND).unwrap());
         let open = wanted(&["a".to_owned()]);

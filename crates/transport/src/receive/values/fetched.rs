@@ -152,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn i08_a_live_value_beats_a_fetched_one_and_a_repetition_corrects_only_older_ones() {
+    fn i08_a_live_message_wins_over_a_fetched_one_and_a_repetition_corrects_only_older_ones() {
         let value =
             |topic, payload: &'static str| Message::new(Topic::parse(topic).unwrap(), payload);
         let asked = [Subscription {

@@ -453,7 +453,7 @@ fn i36_one_accepted_suspect_ends_the_suspicion_of_the_other_topics() {
 }
 
 #[test]
-fn i06_a_broker_that_closes_on_everything_for_minutes_condemns_no_large_message() {
+fn i06_minutes_of_closed_connections_make_no_dead_letter_of_a_large_message() {
     let mut scene = LaneScenario::new(20, |_, now| {
         if (1_000..200_000).contains(&now) {
             ModelReply::Close
@@ -482,7 +482,7 @@ fn i10_a_large_message_is_deferred_if_the_broker_closes_on_a_small_one_of_its_to
 }
 
 #[test]
-fn a_message_that_is_never_answered_costs_one_message() {
+fn only_the_message_that_is_never_answered_becomes_a_dead_letter() {
     let mut scene = LaneScenario::new(10, |message, _| {
         if message.payload.len() == 11 {
             ModelReply::Silence
@@ -604,7 +604,7 @@ fn i06_a_low_rate_for_one_topic_does_not_become_the_rate_of_all() {
 }
 
 #[test]
-fn i06_a_quota_of_one_busy_topic_does_not_slow_down_the_others_on_a_long_line() {
+fn i06_a_quota_of_one_busy_topic_does_not_slow_down_the_others_on_a_high_latency_link() {
     let (mut left, mut renewed) = (5, 0);
     let mut scene = LaneScenario::new(100, move |message, now| {
         if message.topic.as_str() != "t/0" {
@@ -820,7 +820,7 @@ fn i13_a_refused_backlog_leaves_room_for_the_deferred_messages_of_other_bindings
 }
 
 #[test]
-fn i31_a_destination_that_hangs_with_all_memory_does_not_stop_the_large_messages_of_another() {
+fn i31_a_hanging_destination_that_uses_all_memory_does_not_block_large_messages_of_another() {
     let mut scene = LaneScenario::new(20, |_, _| ModelReply::Code(0));
     let memory = scene.restart_with(16_000);
     let mut hanging = PoolShare::new(&memory.buffers, Arc::default());

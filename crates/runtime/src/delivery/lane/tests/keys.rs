@@ -18,7 +18,7 @@ fn unordered(queue: u64) -> LaneHarness {
 }
 
 #[test]
-fn i34_a_long_hold_does_not_collect_keys_without_a_limit() {
+fn i34_a_long_failure_of_the_destination_parks_a_limited_number_of_keys() {
     let mut table = unordered(1_000);
     for step in 4..2_000 {
         table.lane.advance_time(at(step / 2), ClockJumps::default);
@@ -89,7 +89,7 @@ fn offer_deferred(table: &mut LaneHarness, deferred: &mut Vec<StoredEntry>) -> O
 }
 
 #[test]
-fn i35_no_window_runs_while_the_destination_accepts_nothing_at_all() {
+fn i35_the_retry_window_does_not_end_while_the_destination_accepts_nothing() {
     assert_eq!(accepted_within_an_hour(|minute, _| minute >= 18), 10);
     // The addresses are created one after the other.
     assert_eq!(accepted_within_an_hour(|minute, n| minute >= 17 + n), 10);
@@ -142,7 +142,7 @@ fn given_up_after(queue: u64, answers: &[Answer]) -> Option<usize> {
 }
 
 #[test]
-fn i35_refusals_of_the_address_spend_no_attempts_of_later_failures() {
+fn i35_refusals_of_the_address_do_not_count_toward_max_attempts() {
     for refusals in 0..10 {
         let answers = [vec![MISSING; refusals], vec![FAILED; 11]].concat();
         assert_eq!(given_up_after(1_000, &answers), Some(refusals + 10));
@@ -150,7 +150,7 @@ fn i35_refusals_of_the_address_spend_no_attempts_of_later_failures() {
 }
 
 #[test]
-fn i35_a_long_hold_does_not_shorten_the_window_of_later_failures() {
+fn i35_a_long_blocked_period_does_not_shorten_the_retry_window_of_later_failures() {
     let failures = given_up_after(1, &vec![FAILED; 1_000]).unwrap();
     let answers = [vec![MISSING; failures], vec![FAILED; 1_000]].concat();
     let after_hold = given_up_after(1, &answers).unwrap() - failures;
@@ -318,7 +318,7 @@ fn i35_a_key_that_has_used_up_its_window_is_given_up_at_the_full_rate() {
 }
 
 #[test]
-fn i35_rare_evidence_and_good_messages_in_between_do_not_begin_the_window_of_a_key_again() {
+fn i35_occasional_accepted_messages_do_not_restart_the_retry_window_of_a_key() {
     for (pause, every) in [(1, 50), (30, 50), (30, 999)] {
         let is_good = |number: u64| number >= 999 || number.is_multiple_of(every);
         let answer = |_, number| {
@@ -352,7 +352,7 @@ fn i35_a_backlog_is_not_given_up_while_the_destination_fails_for_all_keys() {
 }
 
 #[test]
-fn a_server_that_fails_for_longer_than_the_window_costs_a_good_message() {
+fn a_server_failure_longer_than_the_retry_window_makes_a_dead_letter_of_a_valid_message() {
     // The pauses between the attempts are at most a minute, and the retry window is 15 minutes.
     assert!(given_up_after(1, &vec![FAILED; 1_000]).is_some_and(|failures| failures >= 15));
 }

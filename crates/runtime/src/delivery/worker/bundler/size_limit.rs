@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_that_closes_above_a_size_costs_a_connection_in_ten_minutes() {
+    fn an_unannounced_size_limit_closes_one_connection_in_ten_minutes() {
         for cuts in [0, 20] {
             let sizes = sizes(|number, size| number < cuts || size > 3_000);
             let lost = |from: usize| sizes[from..].iter().filter(|size| **size > 3_000).count();

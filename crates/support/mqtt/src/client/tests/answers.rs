@@ -66,7 +66,7 @@ fn a_pubcomp_ends_its_exchange_whatever_it_says() {
 }
 
 #[test]
-fn i28_an_answer_that_nothing_asked_for_is_passed_over() {
+fn i28_an_unexpected_acknowledgement_is_ignored() {
     let mut talk = ClientHarness::new(Protocol::V5);
     talk.publish_all(QoS::AtLeastOnce, [1]);
     talk.publish_all(QoS::ExactlyOnce, [2, 3]);

@@ -50,7 +50,7 @@ fn a_client_id_that_was_not_asked_for_is_told_and_changes_nothing() {
 }
 
 #[test]
-fn a_refused_client_says_nothing_more() {
+fn a_refused_client_sends_nothing_more() {
     for protocol in [Protocol::V5, Protocol::V311] {
         let mut talk = ClientHarness::before(protocol);
         talk.client.connect(&Connect::new("c"), false, talk.now);
@@ -133,7 +133,7 @@ fn i27_each_filter_has_the_brokers_own_code_in_the_order_of_the_request() {
 }
 
 #[test]
-fn i28_the_broker_is_asked_for_a_sign_of_life_as_often_as_it_wants_to_hear_from_us() {
+fn i28_pings_follow_the_keep_alive_of_the_broker() {
     for (ours, theirs, interval) in [
         (60, None, 60),
         (60, Some(10), 10),
@@ -176,7 +176,7 @@ fn i28_the_broker_is_asked_for_a_sign_of_life_as_often_as_it_wants_to_hear_from_
 }
 
 #[test]
-fn i28_while_we_do_not_listen_pings_leave_and_silence_means_nothing() {
+fn i28_while_reading_is_paused_pings_are_sent_and_silence_is_no_timeout() {
     let mut talk = ClientHarness::new(Protocol::V5);
     for minute in 1..10 {
         let now = talk.now + SECOND * 60 * minute;

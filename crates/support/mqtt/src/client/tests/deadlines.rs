@@ -101,7 +101,7 @@ impl SlowLink {
 }
 
 #[test]
-fn large_messages_cross_a_busy_narrow_line_whose_buffer_takes_them_at_once() {
+fn large_messages_cross_a_busy_slow_network_whose_buffer_takes_them_at_once() {
     for qos in [QoS::AtMostOnce, QoS::AtLeastOnce] {
         for (kbit, bytes) in [(256, 1_000_000), (128, 2_000_000), (16, 100_000)] {
             let mut line = SlowLink::of_kbit(kbit);

@@ -104,7 +104,7 @@ fn nothing_is_sent_after_a_disconnect() {
 }
 
 #[test]
-fn why_a_connection_ends_is_said_on_mqtt_5_and_on_3_1_1_it_just_ends() {
+fn the_disconnect_reason_is_sent_only_on_mqtt_5() {
     let code = ProtocolViolation::Overlong.code();
     let why = codec::RawDisconnect {
         code: 0x81,
@@ -121,7 +121,7 @@ fn why_a_connection_ends_is_said_on_mqtt_5_and_on_3_1_1_it_just_ends() {
 }
 
 #[test]
-fn a_connack_that_comes_after_the_goodbye_does_not_open_the_connection_again() {
+fn a_connack_that_comes_after_the_disconnect_does_not_open_the_connection_again() {
     let mut talk = ClientHarness::before(Protocol::V5);
     talk.client.connect(&Connect::new("c"), true, talk.now);
     talk.client.disconnect(ReasonCode::SUCCESS, talk.now);
@@ -134,7 +134,7 @@ fn a_connack_that_comes_after_the_goodbye_does_not_open_the_connection_again() {
 }
 
 #[test]
-fn what_was_not_written_when_a_connection_ended_is_not_said_on_the_next() {
+fn unwritten_packets_are_not_sent_on_the_next_connection() {
     let mut talk = ClientHarness::new(Protocol::V5);
     talk.publish(QoS::AtLeastOnce, 1);
     talk.subscribe(&[], 2).unwrap();

@@ -60,7 +60,7 @@ fn a_message_that_was_left_is_passed_over_and_comes_again() {
 }
 
 #[test]
-fn a_message_of_qos_0_is_owed_nothing() {
+fn a_qos_0_message_is_not_acknowledged() {
     let mut talk = ClientHarness::new(Protocol::V5);
     let event = talk.receives(publish(0, 0));
     assert!(matches!(event, ClientEvent::Message(_, None)), "{event:?}");
@@ -68,7 +68,7 @@ fn a_message_of_qos_0_is_owed_nothing() {
 }
 
 #[test]
-fn i28_what_is_set_aside_is_acknowledged_in_its_turn() {
+fn i28_a_discarded_message_is_acknowledged_in_order() {
     let mut talk = ClientHarness::new(Protocol::V5);
     talk.decoder = Decoder::new(Protocol::V5, None, 100);
     talk.hears_bytes(&[0x20, 3, 0, 0, 0]);
@@ -100,7 +100,7 @@ fn i28_what_is_set_aside_is_acknowledged_in_its_turn() {
 }
 
 #[test]
-fn a_message_of_qos_2_is_owed_for_until_it_is_released() {
+fn a_qos_2_message_stays_open_until_its_pubrel() {
     for protocol in [Protocol::V5, Protocol::V311] {
         let mut talk = ClientHarness::new(protocol);
         let ticket = talk.matches(publish(2, 7));
@@ -117,7 +117,7 @@ fn a_message_of_qos_2_is_owed_for_until_it_is_released() {
 }
 
 #[test]
-fn a_release_of_something_unknown_gets_its_answer_too() {
+fn a_pubrel_for_an_unknown_id_is_answered() {
     for (protocol, code) in [(Protocol::V5, 0x92), (Protocol::V311, 0)] {
         let mut talk = ClientHarness::new(protocol);
         assert!(matches!(
@@ -176,7 +176,7 @@ fn i07_a_new_message_under_an_id_that_was_never_released_is_not_taken_for_the_ol
 }
 
 #[test]
-fn a_session_that_the_broker_has_lost_owes_nothing() {
+fn a_lost_session_has_no_pending_acknowledgements() {
     let mut talk = ClientHarness::new(Protocol::V5);
     let one = talk.matches(publish(2, 7));
     talk.matches(publish(1, 8));

@@ -89,7 +89,7 @@ fn messages_are_released_in_the_order_in_which_they_were_published() {
 }
 
 #[test]
-fn a_message_that_goes_on_has_its_place_its_timeout_and_its_order_from_now() {
+fn a_resumed_message_gets_its_window_slot_timeout_and_order_when_it_is_published_again() {
     let mut talk = half_released(Protocol::V5);
     talk.now = SECOND * 50;
     assert_eq!(talk.client.progress.waiting_since(), None, "nobody waits");
@@ -321,7 +321,7 @@ fn released_before_value(talk: &mut ClientHarness, qos: QoS, number: u32) -> Vec
 }
 
 #[test]
-fn an_abandoned_retained_value_is_released_before_a_newer_one_of_any_qos() {
+fn an_abandoned_retained_message_is_released_before_a_newer_one_of_any_qos() {
     for qos in [QoS::AtMostOnce, QoS::AtLeastOnce, QOS_2] {
         let mut talk = ClientHarness::new(Protocol::V5);
         for number in 1..=2 {
@@ -335,7 +335,7 @@ fn an_abandoned_retained_value_is_released_before_a_newer_one_of_any_qos() {
 }
 
 #[test]
-fn a_repeated_retained_value_releases_only_older_ones() {
+fn a_repeated_retained_message_releases_only_older_ones() {
     let mut talk = ClientHarness::new(Protocol::V5);
     for number in 1..=3 {
         released_before_value(&mut talk, QOS_2, number);

@@ -22,7 +22,7 @@ fn refusal_with(properties: Vec<RawProperty>) -> Vec<u8> {
 }
 
 #[test]
-fn i28_a_refusal_with_strange_words_refuses_its_message_and_leaves_its_neighbours_alone() {
+fn i28_a_refusal_with_invalid_properties_affects_only_its_message() {
     let pair = || RawProperty::user("name", "value");
     for (what, refusal, words) in [
         ("without words", refusal(&[]), None),

@@ -65,7 +65,7 @@ fn strange() -> Vec<(&'static str, Vec<u8>, Option<String>, bool)> {
 }
 
 #[test]
-fn i28_an_acknowledgement_with_strange_words_says_what_it_says_and_its_neighbours_too() {
+fn i28_an_acknowledgement_with_invalid_properties_and_its_neighbours_are_decoded() {
     for (first, kind) in [
         (0x40, AckKind::PubAck),
         (0x50, AckKind::PubRec),
@@ -99,7 +99,7 @@ fn i28_an_acknowledgement_with_strange_words_says_what_it_says_and_its_neighbour
 }
 
 #[test]
-fn i28_the_same_words_do_no_harm_in_any_other_packet() {
+fn i28_invalid_properties_are_harmless_in_other_packets() {
     for (what, properties, reason_string, _) in strange() {
         // If the end of the properties is unknown, the codes after them are unknown too.
         let end_is_known = !what.starts_with("longer") && !what.starts_with("without");
@@ -143,7 +143,7 @@ fn i28_the_same_words_do_no_harm_in_any_other_packet() {
 }
 
 #[test]
-fn a_client_id_that_is_no_text_is_none() {
+fn a_client_id_that_is_not_valid_text_is_ignored() {
     let properties = section(&[&[0x12][..], &text(b"\xFF")].concat());
     let mut decoder = Decoder::new(Protocol::V5, None, KEEP);
     let read = read(&mut decoder, &packet(0x20, &[&[0, 0], &properties]), 100);
@@ -166,7 +166,7 @@ fn flags_that_mean_nothing_are_passed_over_and_counted() {
 }
 
 #[test]
-fn a_message_whose_topic_or_properties_are_none_is_set_aside_between_its_neighbours() {
+fn a_message_with_an_invalid_topic_or_properties_is_discarded_without_affecting_others() {
     let publish = |topic: &[u8], properties: &[u8]| {
         packet(
             0x32,
@@ -221,7 +221,7 @@ fn a_message_whose_topic_or_properties_are_none_is_set_aside_between_its_neighbo
 }
 
 #[test]
-fn a_packet_that_is_not_what_it_says_ends_the_connection() {
+fn a_malformed_packet_ends_the_connection() {
     for (protocol, bytes, packet) in [
         (Protocol::V5, &[0x40, 1, 0][..], "PUBACK"),
         (Protocol::V5, &[0x62, 0], "PUBREL"),

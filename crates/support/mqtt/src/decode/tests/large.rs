@@ -43,7 +43,7 @@ fn the_largest_possible_message_is_discarded_as_it_arrives() {
 }
 
 #[test]
-fn how_much_is_missing_of_a_packet_that_is_kept_is_known_with_its_length() {
+fn the_missing_bytes_of_a_packet_are_known_once_its_length_is_read() {
     let mut decoder = welcomed(Protocol::V5);
     let said = bytes(Protocol::V5, &[publish("t", 1000, Vec::new())]);
     assert_eq!(decoder.missing(&said[..2]), None);
@@ -153,7 +153,7 @@ fn properties_without_end_are_not_waited_for() {
 }
 
 #[test]
-fn a_large_message_without_a_form_is_not_waited_for_for_ever() {
+fn a_malformed_large_message_is_an_error_and_does_not_hang() {
     let malformed = [Err(ProtocolViolation::Malformed { packet: "PUBLISH" })];
     // In turn: QoS 3 does not exist; the topic is longer than the packet.
     for (first, text) in [(0x36, [0, 1]), (0x32, [0xFF, 0xFF])] {

@@ -28,7 +28,7 @@ fn nothing_but_a_disconnect_comes_before_the_connack() {
 }
 
 #[test]
-fn what_only_a_client_says_ends_the_connection_and_so_does_a_second_connack() {
+fn a_client_only_packet_or_a_second_connack_ends_the_connection() {
     for first in [0x00, 0x10, 0x20, 0x82, 0xA2, 0xC0, 0xF0] {
         let packet = PacketType::of(first).name();
         let unexpected = ProtocolViolation::Unexpected { packet };

@@ -214,7 +214,7 @@ async fn a_client_that_sends_its_body_after_the_answer_sees_the_answer() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_stop_lets_the_request_under_way_end() {
+async fn a_stop_lets_the_request_in_flight_end() {
     let (begun, begins) = tokio::sync::oneshot::channel();
     let (go, goes) = tokio::sync::oneshot::channel::<()>();
     let once = Arc::new(std::sync::Mutex::new(Some((begun, goes))));

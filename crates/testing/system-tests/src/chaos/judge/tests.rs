@@ -181,7 +181,7 @@ fn a_message_that_no_client_can_receive_explains_losses_only_if_the_plain_subscr
 }
 
 #[test]
-fn a_large_message_on_a_narrow_line_explains_the_losses_behind_it_at_a_kill_of_the_source() {
+fn a_large_message_on_a_slow_network_explains_the_losses_behind_it_at_a_kill_of_the_source() {
     let scenario = |size| {
         format!(
             "source prepared\nat 20s for 30s narrow plant 64kbit/s\n\
@@ -402,7 +402,7 @@ fn an_acl_explains_no_dead_letter_of_a_permitted_topic() {
 }
 
 #[test]
-fn an_older_retained_value_and_a_gap_in_the_trail_fail() {
+fn an_older_retained_message_and_a_gap_in_the_trail_fail() {
     let stale = |history: &mut RunHistory| {
         history.server(Node::Plant).published[4].retain = true;
         history

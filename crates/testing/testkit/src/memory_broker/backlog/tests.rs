@@ -128,7 +128,7 @@ fn i19_once_owned_no_number_of_nacks_reaches_a_ceiling() {
 }
 
 #[test]
-fn i19_once_owned_a_stale_message_is_held_for_who_has_it() {
+fn i19_once_owned_a_stale_message_stays_with_its_consumer() {
     let mut backlog = with(&["a"]);
     backlog.own();
     take(&mut backlog, 1, Duration::ZERO).unwrap();
