@@ -10,8 +10,8 @@ use parking_lot::Mutex;
 /// the retained messages corrects the destination.
 const MAX_TOPICS: usize = 100_000;
 
-/// When the newest retained message was received, for each session and topic. The key of the map is
-/// a hash of both.
+/// When the newest retained message was received, by a hash of its `place`: the session and the
+/// topic, and during a move also the queue.
 #[derive(Debug, Default)]
 pub(crate) struct NewestValues(Mutex<HashMap<u64, Timestamp>>);
 
