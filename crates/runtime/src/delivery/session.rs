@@ -1,10 +1,10 @@
 //! The state that all bindings to one destination session share: how many messages are being sent,
 //! and which binding may send alone.
 //!
-//! Some brokers refuse a message by closing the connection. Only if a single message of the session
-//! was being sent is it clear which one was refused. So after such an end the session sends one
-//! message at first, and doubles the number after each accepted one. For a
-//! [probe](crate::delivery::poison), a binding waits for a turn, in which no other binding sends.
+//! Some brokers refuse a message by closing the connection. The refused message is known only if it
+//! was the only one in flight. So after such a close the session sends one message at first, and
+//! doubles the number after each accepted one. For a [probe](crate::delivery::poison), a binding
+//! waits for a turn, in which no other binding sends.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn i06_after_a_close_one_message_goes_and_twice_as_many_after_each_accepted() {
+    fn i06_after_a_close_the_session_sends_one_message_and_doubles_the_limit_with_each_success() {
         let (mut one, mut other) = two();
         assert_eq!(
             (one.begin(NOW), other.begin(NOW)),

@@ -1,14 +1,15 @@
 //! Gives the retained messages of one topic different times of arrival.
 //!
-//! The time of arrival decides whether a redriven message is still the newest value of its topic.
-//! It is counted in milliseconds, and several values can arrive within one.
+//! The time of arrival decides whether a redriven message is still the newest retained message of
+//! its topic. It is counted in milliseconds, and several messages can arrive within one.
 
 use std::collections::HashMap;
 use std::time::Duration;
 
 use bridge_core::{Timestamp, Topic};
 
-/// How far a time is moved at most, if a topic has more than one value in each millisecond.
+/// How far a time is moved at most, if a topic has more than one retained message in each
+/// millisecond.
 const MAX_SHIFT: Duration = Duration::from_secs(1);
 
 /// The latest times that were given out.
@@ -37,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_of_one_topic_in_one_millisecond_get_rising_times() {
+    fn retained_messages_of_one_topic_in_one_millisecond_get_rising_times() {
         let mut order = RetainedOrder::default();
         let arrivals = [("a", 5), ("a", 5), ("b", 5), ("a", 5), ("a", 6), ("a", 20)];
         let times = arrivals.map(|(topic, at)| {

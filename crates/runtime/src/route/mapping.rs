@@ -168,7 +168,8 @@ pub(crate) fn order_key(
         OrderBy::Template(template) => template.render(&TemplateContext::of(stored, route)).ok(),
         OrderBy::Nothing => Some(stored.id.to_string()),
     };
-    // Two texts may get the same key. That only costs speed.
+    // Two different texts may get the same key. Their messages then keep a common order, which is
+    // slower but correct.
     let key = text.and_then(|text| Topic::parse(&text.replace(['+', '#', '\0'], "_")).ok());
     Some(key.unwrap_or_else(|| stored.message.topic.clone()))
 }
@@ -267,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn i08_four_seconds_in_the_queue_leave_six_of_ten() {
+    fn i08_the_time_in_the_queue_is_subtracted_from_the_expiry_interval() {
         let out = map(&stored(Some(10)), &binding(), 4_000).unwrap();
         assert_eq!(out.properties.message_expiry, Some(6));
         assert_eq!(
@@ -279,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_passes_so_many_bridges_and_no_more() {
+    fn a_message_passes_at_most_max_hops_bridges() {
         let mut spec = binding();
         let mut message = stored(None);
         let pair = |name: &str, value: &str| (name.to_owned(), value.to_owned());

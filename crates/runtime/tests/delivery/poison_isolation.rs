@@ -12,10 +12,11 @@ use crate::fixture::{Fixture, Setup};
 use crate::poison::{close_on_bad, reconnecting_until};
 
 const INTERVAL: Duration = Duration::from_secs(120);
-/// The number of the message that was found out.
+/// The number of the message on which the broker closes the connection.
 const BAD: u64 = 5;
 
-/// A binding that has found out its topic `bad`, and from then on receives no other topic.
+/// A binding that has learnt that the broker closes the connection on the topic `bad`. From then on
+/// it receives no other topic.
 struct Alone {
     fixture: Fixture,
     clock: Arc<ManualClock>,
@@ -63,7 +64,8 @@ impl Alone {
         .await;
     }
 
-    /// Lets time pass, and adds one more message of the topic, which joins the line.
+    /// Lets time pass, and adds one more message of the topic, which waits behind the deferred
+    /// ones.
     fn passes(&self, time: Duration) {
         self.clock.advance(time);
         self.fixture.source.arrive("bad");
@@ -119,7 +121,7 @@ async fn i10_the_window_of_a_suspected_topic_ends_though_nothing_else_is_sent() 
 }
 
 #[tokio::test(start_paused = true)]
-async fn i06_connections_that_do_not_stand_give_up_nothing_though_nothing_else_is_sent() {
+async fn i06_unstable_connections_make_no_dead_letter_without_other_traffic() {
     let alone = Alone::found_out().await;
     for _ in 0..12 {
         // The connection ends by itself, so the next one is still new when the attempt is due.

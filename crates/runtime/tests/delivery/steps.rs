@@ -135,7 +135,7 @@ fn arrive(fixture: &Fixture, payloads: &[&str]) {
     }
 }
 
-/// Waits until a destination has as many messages, and compares them.
+/// Waits until a destination has as many messages as `expected`, and compares them.
 async fn gets(fixture: &Fixture, n: usize, expected: &[&str]) {
     let sink = &fixture.sinks[n];
     wait_until("the messages", || sink.messages().len() >= expected.len()).await;
@@ -332,7 +332,7 @@ async fn i07_a_message_that_is_left_with_its_source_is_forgotten_and_its_repeat_
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_clearing_of_a_retained_value_passes_and_the_old_value_is_new_after_it() {
+async fn the_clearing_of_a_retained_message_passes_and_the_old_value_is_new_after_it() {
     let (fixture, _) = start(stores(), vec![TextStep::Changed], vec![TextStep::Changed]);
     fixture.go_live().await;
     arrive(&fixture, &["1", "", "", "1", "1", "2"]);
@@ -340,7 +340,7 @@ async fn the_clearing_of_a_retained_value_passes_and_the_old_value_is_new_after_
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_retained_value_is_no_repeat_of_an_equal_event() {
+async fn a_retained_message_is_no_repeat_of_an_equal_event() {
     let (fixture, _) = start(stores(), vec![TextStep::Changed], Vec::new());
     fixture.go_live().await;
     for (payload, retain) in [("1", false), ("1", true), ("1", true), ("2", false)] {
