@@ -19,8 +19,7 @@ use bridge_core::Timestamp;
 use bridge_core::codec::{ByteReader, DecodeError, put_varint};
 
 use self::messages::{MessageBlock, MessageColumns};
-use self::records::{PathDictionary, RecordBlock};
-use crate::record::TrailRecord;
+use self::records::{PathDictionary, RecordBlock, RecordColumns};
 
 const RECORDS: u8 = 0;
 const EVENT: u8 = 1;
@@ -118,12 +117,12 @@ impl BlockEncoder {
 
     pub(crate) fn records(
         self,
-        records: &[TrailRecord],
+        columns: &RecordColumns,
         lost: u64,
         paths: &mut PathDictionary,
     ) -> Vec<u8> {
         let mut out = self.begin(RECORDS);
-        records::encode(&mut out, records, lost, self.now, paths);
+        columns.encode(&mut out, lost, self.now, paths);
         out
     }
 

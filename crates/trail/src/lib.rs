@@ -1,7 +1,7 @@
 //! The trail: a record of what became of each message at each binding. It is kept after the message
 //! has settled.
 //!
-//! [`Trail::record`] only appends to a list in memory. A separate thread writes this list once a
+//! [`Trail::record`] only appends to columns in memory. A separate thread writes them once a
 //! second as one compressed block to a [`TrailStorage`], so the trail never holds up a message. If
 //! the storage fails for long, or the bridge is killed, records are lost, and a search says so.
 //! [`Trail::search`] reads the blocks while they are written. [`verify`] shows whether a block was
@@ -288,18 +288,18 @@ impl Trail {
     }
 
     /// Adds a record of `message`. `record` is called only if the trail is on. The trail sets the
-    /// digest, and the key if the record has none; the writer thread does this if the payload has to be read.
+    /// digest, and the key if the record has none.
     pub fn record(&self, message: &Message, record: impl FnOnce() -> TrailRecord) {
         let Some(recorder) = &self.recorder else {
             return;
         };
         let (mut record, mut path) = (record(), None);
         match self.key.as_ref().filter(|_| record.key.is_none()) {
-            Some(TrailKey::Field(to_key)) => path = Some(to_key.clone()),
+            Some(TrailKey::Field(to_key)) => path = Some(to_key),
             Some(header) => record.key = header.of(message),
             None => {}
         }
-        recorder.add(record, Some((message.payload.clone(), path)));
+        recorder.add(record, Some((&message.payload, path)));
     }
 
     /// Adds the record of a message whose payload the bridge never had. `lost` records before it

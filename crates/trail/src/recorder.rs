@@ -1,4 +1,4 @@
-//! The list of records in memory, and the thread that writes it.
+//! The records that wait in memory, and the thread that writes them.
 
 use std::collections::VecDeque;
 use std::io;
@@ -7,14 +7,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use bridge_core::{Clock, MemoryBudget, Timestamp};
+use bridge_core::{Clock, JsonPath, MemoryBudget, Timestamp};
 use bytes::Bytes;
 use futures_channel::oneshot;
 use parking_lot::{Condvar, Mutex, MutexGuard};
 use tracing::{error, warn};
 
 use crate::block::messages::MessageColumns;
-use crate::block::records::MAX_RECORDS;
+use crate::block::records::RecordColumns;
 use crate::key;
 use crate::record::{PayloadDigest, TrailRecord};
 use crate::signing::Checkpoint;
@@ -25,8 +25,10 @@ const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 /// Messages wait this long for a writer that takes no records. Then they go on, and records are lost.
 const MAX_WAIT: Duration = Duration::from_secs(2);
 
-/// A block ends after this many bytes of topics, because encoding makes several copies of them.
-const BLOCK_TOPIC_BYTES: usize = 1 << 20;
+/// Up to this size, the digest of a payload costs less than handing the payload to the writer thread.
+const SMALL_PAYLOAD_BYTES: usize = 512;
+/// The thread reads the payloads that wait, and so frees them, when they take this much memory.
+const READ_AT_BYTES: usize = 512 << 10;
 
 /// The state that the callers of a [`Trail`](crate::Trail) share with its thread.
 #[derive(Debug, Default)]
@@ -37,15 +39,22 @@ pub(crate) struct Recorder {
     is_behind: AtomicBool,
 }
 
-/// The payload of a record whose digest is still missing, and the path of its key.
-pub(crate) type UnreadPayload = (Bytes, Option<bridge_core::JsonPath>);
+/// The payload of a record whose digest is still missing.
+#[derive(Debug)]
+struct UnreadPayload {
+    /// The position of the record in its block.
+    at: usize,
+    payload: Bytes,
+    key_path: Option<JsonPath>,
+}
 
 #[derive(Debug, Default)]
 struct RecordBuffer {
-    records: VecDeque<(TrailRecord, Option<UnreadPayload>)>,
-    /// The size of their payloads in bytes.
-    bytes: usize,
-    /// Their size with their topics in bytes.
+    /// The blocks that are not written yet. Only the writer thread removes one.
+    records: VecDeque<(RecordColumns, Vec<UnreadPayload>)>,
+    /// The memory of their unread payloads in bytes.
+    payload_bytes: usize,
+    /// The memory of their columns in bytes.
     record_bytes: usize,
     /// Set while they take more than a third of their room: since when the writer has taken none.
     /// The rest of the room is for the messages in flight.
@@ -111,6 +120,7 @@ impl TrailDriver {
 
     /// Writes the records if somebody waits for them, or if many have been collected.
     pub fn step(&mut self) {
+        Recorder::read_payloads(&mut self.recorder.lock());
         if self.recorder.lock().should_flush() {
             self.recorder.write(&mut self.writer, &*self.clock);
         }
@@ -174,14 +184,23 @@ impl Drop for WriterExitGuard<'_> {
     }
 }
 
-fn topic_bytes(record: &TrailRecord) -> usize {
-    let path = &record.message_path;
-    let topics = path.sent_to.iter().chain([&path.topic]);
-    topics.map(|topic| topic.as_str().len()).sum()
-}
+impl UnreadPayload {
+    /// The memory that `payload` takes while it waits, in bytes.
+    fn bytes(payload: &Bytes) -> usize {
+        size_of::<Self>() + payload.len()
+    }
 
-fn record_bytes(record: &TrailRecord) -> usize {
-    size_of::<(TrailRecord, Option<UnreadPayload>)>() + topic_bytes(record)
+    fn total_bytes(all: &[Self]) -> usize {
+        all.iter().map(|it| Self::bytes(&it.payload)).sum()
+    }
+
+    /// The position of the record, its digest and its key.
+    fn read(self) -> (usize, PayloadDigest, Option<String>) {
+        let key = self
+            .key_path
+            .and_then(|path| key::in_payload(&path, &self.payload));
+        (self.at, PayloadDigest::of(&self.payload), key)
+    }
 }
 
 impl RecordBuffer {
@@ -192,16 +211,8 @@ impl RecordBuffer {
         usize::try_from(self.budget.trail() / 4).unwrap_or(usize::MAX)
     }
 
-    /// How many of the first `most` records go into the next block.
-    fn block_length(&self, most: usize) -> usize {
-        let mut bytes = 0;
-        let records = self.records.iter().take(most.min(MAX_RECORDS));
-        let fitting = records.take_while(|(record, _)| {
-            let fits = bytes < BLOCK_TOPIC_BYTES;
-            bytes += topic_bytes(record);
-            fits
-        });
-        fitting.count()
+    fn should_read_payloads(&self) -> bool {
+        self.payload_bytes >= READ_AT_BYTES.min(self.quarter() / 2)
     }
 
     /// Whether to write at once. After a failure, records wait for the next regular attempt.
@@ -210,8 +221,10 @@ impl RecordBuffer {
             || self.has_less_space && self.max_bytes <= Some(self.retention_limit)
             || !self.flushes.is_empty()
             || self.problem.is_none()
-                && (self.records.len() >= MAX_RECORDS
-                    || self.bytes >= self.quarter() / 2
+                && (self
+                    .records
+                    .front()
+                    .is_some_and(|(columns, _)| columns.is_full())
                     || self.record_bytes >= self.quarter() / 2
                     || self.messages.front().is_some_and(MessageColumns::is_full)
                     || self.message_bytes as u64 >= self.budget.archive() / 8)
@@ -231,29 +244,59 @@ impl Recorder {
         self.buffer.lock()
     }
 
-    /// Adds a record. The thread reads its payload, unless too many payloads wait already.
-    pub(crate) fn add(&self, mut record: TrailRecord, mut payload: Option<UnreadPayload>) {
-        let mut waiting = self.lock();
-        if waiting.record_bytes >= 3 * waiting.quarter() || waiting.has_ended {
+    /// Adds a record, with its payload and the path of the key in it. The writer thread reads a large
+    /// payload or one with a key, unless too many payloads wait already.
+    pub(crate) fn add(
+        &self,
+        mut record: TrailRecord,
+        mut payload: Option<(&Bytes, Option<&JsonPath>)>,
+    ) {
+        let read_here = payload.take_if(|(payload, key_path)| {
+            (key_path.is_none() && payload.len() <= SMALL_PAYLOAD_BYTES) || {
+                let waiting = self.lock();
+                waiting.payload_bytes + UnreadPayload::bytes(payload) > waiting.quarter()
+            }
+        });
+        if let Some((payload, key_path)) = read_here {
+            record.digest = PayloadDigest::of(payload);
+            if let Some(path) = key_path {
+                record.key = key::in_payload(path, payload);
+            }
+        }
+        let mut guard = self.lock();
+        let waiting = &mut *guard;
+        let (quarter, was_empty) = (waiting.quarter(), waiting.records.is_empty());
+        if waiting.record_bytes >= 3 * quarter || waiting.has_ended {
             waiting.lost += 1;
             return;
         }
-        waiting.record_bytes += record_bytes(&record);
-        if waiting.record_bytes > waiting.quarter() && waiting.behind_since.is_none() {
+        if waiting
+            .records
+            .back()
+            .is_none_or(|(columns, _)| columns.is_full())
+        {
+            waiting
+                .records
+                .push_back((RecordColumns::default(), Vec::new()));
+        }
+        if let Some((columns, unread)) = waiting.records.back_mut() {
+            let (before, at) = (columns.bytes(), columns.push(record));
+            waiting.record_bytes += columns.bytes() - before;
+            if let Some((payload, key_path)) = payload {
+                waiting.payload_bytes += UnreadPayload::bytes(payload);
+                unread.push(UnreadPayload {
+                    at,
+                    payload: payload.clone(),
+                    key_path: key_path.cloned(),
+                });
+            }
+        }
+        if waiting.record_bytes > quarter && waiting.behind_since.is_none() {
             waiting.behind_since = Some(Instant::now());
             self.is_behind.store(true, Ordering::Relaxed);
         }
-        let size = payload.as_ref().map_or(0, |(bytes, _)| bytes.len());
-        if waiting.bytes + size <= waiting.quarter() {
-            waiting.bytes += size;
-        } else {
-            drop(waiting);
-            record = complete((record, payload.take()));
-            waiting = self.lock();
-        }
-        waiting.records.push_back((record, payload));
-        let wakes = waiting.records.len() == 1 || waiting.should_flush();
-        drop(waiting);
+        let wakes = was_empty || waiting.should_flush() || waiting.should_read_payloads();
+        drop(guard);
         if wakes {
             self.changed.notify_one();
         }
@@ -378,9 +421,34 @@ impl Recorder {
                 self.changed
                     .wait_while_for(&mut waiting, idle, RETENTION_INTERVAL);
             }
-            let collects = |waiting: &mut RecordBuffer| !waiting.should_flush();
-            self.changed
-                .wait_while_for(&mut waiting, collects, FLUSH_INTERVAL);
+            let due = Instant::now() + FLUSH_INTERVAL;
+            while !waiting.should_flush() && Instant::now() < due {
+                if waiting.should_read_payloads() {
+                    Self::read_payloads(&mut waiting);
+                } else {
+                    self.changed.wait_until(&mut waiting, due);
+                }
+            }
+        }
+    }
+
+    /// Completes the records whose payloads wait, and frees these. The lock is released meanwhile.
+    fn read_payloads(waiting: &mut MutexGuard<'_, RecordBuffer>) {
+        let unread = waiting.records.iter_mut().map(|(_, it)| std::mem::take(it));
+        let unread: Vec<_> = unread.collect();
+        for (block, unread) in unread.into_iter().enumerate() {
+            let bytes = UnreadPayload::total_bytes(&unread);
+            let read = || unread.into_iter().map(UnreadPayload::read).collect();
+            let read: Vec<_> = MutexGuard::unlocked(waiting, read);
+            let waiting = &mut **waiting;
+            waiting.payload_bytes -= bytes;
+            if let Some((columns, _)) = waiting.records.get_mut(block) {
+                let before = columns.bytes();
+                for (at, digest, key) in read {
+                    columns.complete(at, digest, key);
+                }
+                waiting.record_bytes += columns.bytes() - before;
+            }
         }
     }
 
@@ -427,7 +495,7 @@ impl Recorder {
         flushes: &mut Vec<oneshot::Sender<io::Result<()>>>,
     ) -> io::Result<bool> {
         let (began, mut waiting) = (Instant::now(), self.lock());
-        let (mut records, events) = (waiting.records.len(), waiting.events.len());
+        let (record_blocks, events) = (waiting.records.len(), waiting.events.len());
         let (blocks, closing) = (waiting.messages.len(), waiting.closing);
         waiting.has_less_space = false;
         if let Some(bytes) = waiting.max_bytes {
@@ -438,26 +506,21 @@ impl Recorder {
         drop(waiting);
         // While this fails, the buffer keeps the rest, within its limits.
         writer.write_pending(clock.wall())?;
-        while records > 0 {
+        for _ in 0..record_blocks {
             let mut waiting = self.lock();
-            let count = waiting.block_length(records);
-            let taken: Vec<_> = waiting.records.drain(..count).collect();
-            let payloads = taken.iter().flat_map(|(_, payload)| payload);
-            waiting.bytes -= payloads.map(|(bytes, _)| bytes.len()).sum::<usize>();
-            let sizes = taken.iter().map(|(record, _)| record_bytes(record));
-            waiting.record_bytes -= sizes.sum::<usize>();
+            let (mut columns, unread) = waiting.records.pop_front().unwrap_or_default();
+            waiting.payload_bytes -= UnreadPayload::total_bytes(&unread);
+            waiting.record_bytes -= columns.bytes();
             let is_behind = waiting.record_bytes > waiting.quarter();
             waiting.behind_since = is_behind.then(Instant::now);
             self.is_behind.store(is_behind, Ordering::Relaxed);
             let lost = std::mem::take(&mut waiting.lost);
             waiting.lost_earlier += lost;
             drop(waiting);
-            records -= count;
-            writer.write(
-                taken.into_iter().map(complete).collect(),
-                lost,
-                clock.wall(),
-            )?;
+            for (at, digest, key) in unread.into_iter().map(UnreadPayload::read) {
+                columns.complete(at, digest, key);
+            }
+            writer.write_records(columns, lost, clock.wall())?;
         }
         for _ in 0..blocks {
             let mut waiting = self.lock();
@@ -484,17 +547,6 @@ impl Recorder {
         }
         Ok(closing)
     }
-}
-
-/// Adds what has to be read from the payload.
-fn complete((mut record, payload): (TrailRecord, Option<UnreadPayload>)) -> TrailRecord {
-    if let Some((payload, path)) = payload {
-        record.digest = PayloadDigest::of(&payload);
-        if let Some(path) = path {
-            record.key = key::in_payload(&path, &payload);
-        }
-    }
-    record
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use tracing::{error, warn};
 
 use crate::audit::AuditOptions;
 use crate::block::messages::MessageColumns;
-use crate::block::records::PathDictionary;
+use crate::block::records::{PathDictionary, RecordColumns};
 use crate::block::{BlockEncoder, TrailBlock};
 use crate::chain::ChainHash;
 use crate::chain_event::{ChainEvent, RetentionRecord};
@@ -106,7 +106,7 @@ struct CurrentSegment {
 #[derive(Debug)]
 enum PendingBlock {
     Records {
-        records: Vec<TrailRecord>,
+        columns: Box<RecordColumns>,
         lost: u64,
     },
     Messages {
@@ -165,10 +165,9 @@ impl CurrentSegment {
         let after = summary.stamp;
         let encoder = BlockEncoder { now, after };
         let mut body = match block {
-            PendingBlock::Records { records, lost } => {
-                let keys = records.iter().filter_map(|record| record.key.as_deref());
-                self.key_hashes.extend(keys.map(key_filter::hash));
-                encoder.records(records, *lost, &mut self.paths)
+            PendingBlock::Records { columns, lost } => {
+                self.key_hashes.extend(columns.keys().map(key_filter::hash));
+                encoder.records(columns, *lost, &mut self.paths)
             }
             PendingBlock::Messages { columns, lost } => encoder.messages(columns, *lost),
             PendingBlock::Event(bytes) => encoder.event(summary.last_event, bytes),
@@ -292,7 +291,7 @@ impl TrailWriter {
         Ok(())
     }
 
-    /// Writes `records` as one block. `lost` earlier records could not be written.
+    /// Writes `records`, at most 65,536, as one block. `lost` earlier records could not be written.
     ///
     /// # Errors
     ///
@@ -304,8 +303,19 @@ impl TrailWriter {
         lost: u64,
         now: Timestamp,
     ) -> io::Result<()> {
+        self.write_records(records.into(), lost, now)
+    }
+
+    /// Like [`TrailWriter::write`], for records that are already in columns.
+    pub(crate) fn write_records(
+        &mut self,
+        columns: RecordColumns,
+        lost: u64,
+        now: Timestamp,
+    ) -> io::Result<()> {
+        let columns = Box::new(columns);
         self.pending
-            .push_back(PendingBlock::Records { records, lost });
+            .push_back(PendingBlock::Records { columns, lost });
         self.write_pending(now)
     }
 

@@ -10,16 +10,10 @@ use foldhash::fast::RandomState;
 /// The highest length of a column: one payload of the largest size, behind the others of its block.
 /// A damaged length must not cause a larger allocation.
 const MAX_COLUMN_BYTES: u64 = 272 << 20;
-/// Both are fast, and for our columns nearly as small as the best level.
-const DEFLATE_LEVEL: u8 = 3;
+/// It is fast, and for our columns nearly as small as the best level.
 pub(super) const ZSTD_LEVEL: i32 = 1;
-
-/// How a column is compressed.
-#[derive(Debug, Clone, Copy)]
-pub(super) enum Codec {
-    Deflate,
-    Zstd,
-}
+/// The first bytes of Zstandard data (RFC 8878 §3.1.1). No valid Deflate data begins with them.
+const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
 
 /// Compressed bytes, and their original length.
 #[derive(Debug, Clone, Copy, Default)]
@@ -28,19 +22,11 @@ pub(super) struct CompressedBytes<'a> {
     bytes: &'a [u8],
 }
 
-impl Codec {
-    /// Appends the length, the compressed length, and the bytes. If compression saves little, the
-    /// bytes are stored as they are, because they can be read faster.
-    pub(super) fn pack(self, out: &mut Vec<u8>, bytes: &[u8]) {
-        let packed = match self {
-            Self::Deflate => Some(miniz_oxide::deflate::compress_to_vec(bytes, DEFLATE_LEVEL)),
-            Self::Zstd => zstd(bytes, ZSTD_LEVEL),
-        };
-        let packed = packed
-            .as_deref()
-            .filter(|it| it.len() < bytes.len() / 4 * 3);
-        put_column(out, bytes, packed.unwrap_or(bytes));
-    }
+/// Appends the length, the compressed length, and the bytes. If compression saves little, the
+/// bytes are stored as they are, because they can be read faster.
+pub(super) fn pack(out: &mut Vec<u8>, bytes: &[u8]) {
+    let packed = zstd(bytes, ZSTD_LEVEL).filter(|it| it.len() < bytes.len() / 4 * 3);
+    put_column(out, bytes, packed.as_deref().unwrap_or(bytes));
 }
 
 /// The shortest form of a column with this level of Zstandard, however little it saves.
@@ -75,19 +61,17 @@ impl<'a> CompressedBytes<'a> {
         Ok(Self { length, bytes })
     }
 
-    pub(super) fn unpack(&self, codec: Codec) -> Result<Cow<'a, [u8]>, DecodeError> {
+    pub(super) fn unpack(&self) -> Result<Cow<'a, [u8]>, DecodeError> {
         if self.length == self.bytes.len() {
             return Ok(Cow::Borrowed(self.bytes));
         }
-        let bytes = match codec {
-            Codec::Deflate => {
-                miniz_oxide::inflate::decompress_to_vec_with_limit(self.bytes, self.length).ok()
-            }
-            Codec::Zstd => {
-                let mut bytes = Vec::with_capacity(self.length);
-                let written = zstd_safe::decompress(&mut bytes, self.bytes);
-                written.ok().map(|_| bytes)
-            }
+        let bytes = if self.bytes.starts_with(&ZSTD_MAGIC) {
+            let mut bytes = Vec::with_capacity(self.length);
+            let written = zstd_safe::decompress(&mut bytes, self.bytes);
+            written.ok().map(|_| bytes)
+        } else {
+            // Version 0.1.0 has compressed the trail with Deflate.
+            miniz_oxide::inflate::decompress_to_vec_with_limit(self.bytes, self.length).ok()
         };
         bytes
             .map(Cow::Owned)
@@ -109,6 +93,11 @@ pub(super) struct IdCompressor {
     reason = "the bytes of an id, in their order"
 )]
 impl IdCompressor {
+    /// About how much memory it takes, in bytes.
+    pub(super) const fn bytes(&self) -> usize {
+        self.latest.len() * 48
+    }
+
     pub(super) fn write(&mut self, out: &mut Vec<u8>, id: MessageId) {
         let [_, _, _, _, _, _, a, b, c, d, e, f, n0, n1, n2, n3] = id.to_bytes();
         let (origin, count) = ([a, b, c, d, e, f], u32::from_be_bytes([n0, n1, n2, n3]));
@@ -163,4 +152,26 @@ pub(super) fn read_difference(reader: &mut ByteReader<'_>, from: u64) -> Result<
     let zigzag = reader.varint()?;
     let difference = (zigzag >> 1) ^ (zigzag & 1).wrapping_neg();
     Ok(from.wrapping_add(difference))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_column_reads_back_from_zstandard_and_from_the_deflate_of_version_0_1() {
+        let column = b"sensors/boiler".repeat(100);
+        let (mut new, mut old) = (Vec::new(), Vec::new());
+        pack(&mut new, &column);
+        put_column(
+            &mut old,
+            &column,
+            &miniz_oxide::deflate::compress_to_vec(&column, 3),
+        );
+        for packed in [new, old] {
+            assert!(packed.len() < 100);
+            let read = CompressedBytes::read(&mut ByteReader::new(&packed)).unwrap();
+            assert_eq!(read.unpack().unwrap(), column);
+        }
+    }
 }

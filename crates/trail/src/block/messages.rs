@@ -23,7 +23,7 @@ use bridge_core::{
 };
 
 use super::columns::{
-    Codec, CompressedBytes, IdCompressor, ZSTD_LEVEL, pack_tightly, put_difference, read_difference,
+    CompressedBytes, IdCompressor, ZSTD_LEVEL, pack, pack_tightly, put_difference, read_difference,
 };
 use super::records::BlockSummary;
 use crate::text::TextSearch;
@@ -153,7 +153,7 @@ impl MessageColumns {
         };
         summary.write(out);
         for column in [&self.numbers, &self.texts, &self.payloads] {
-            Codec::Zstd.pack(out, column);
+            pack(out, column);
         }
     }
 }
@@ -200,13 +200,13 @@ impl<'a> MessageBlock<'a> {
         &self,
         text: Option<&TextSearch>,
     ) -> Result<Vec<(usize, ArchivedMessage)>, DecodeError> {
-        let texts = self.texts.unpack(Codec::Zstd)?;
-        let payloads = self.payloads.unpack(Codec::Zstd)?;
+        let texts = self.texts.unpack()?;
+        let payloads = self.payloads.unpack()?;
         let is_in_texts = text.is_none_or(|text| text.is_in(&texts));
         if !is_in_texts && text.is_some_and(|text| !text.is_in(&payloads)) {
             return Ok(Vec::new());
         }
-        let numbers = self.numbers.unpack(Codec::Zstd)?;
+        let numbers = self.numbers.unpack()?;
         let [mut numbers, mut texts, mut payloads] =
             [&numbers, &texts, &payloads].map(|column| ByteReader::new(column));
         let (mut found, mut ids, mut arrived) = (Vec::new(), IdCompressor::default(), 0);
@@ -311,7 +311,7 @@ impl<'a> MessageBlock<'a> {
         &self,
         selected: &[usize],
     ) -> Result<([Vec<u8>; 3], Vec<bool>), DecodeError> {
-        let unpack = |column: CompressedBytes<'a>| column.unpack(Codec::Zstd);
+        let unpack = |column: CompressedBytes<'a>| column.unpack();
         let old = [
             unpack(self.numbers)?,
             unpack(self.texts)?,

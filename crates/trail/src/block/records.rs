@@ -8,13 +8,15 @@
 //! | number of paths that the segment had before this block | varint |
 //! | new paths | packed; each is route, binding, session (short), topic, topic at the destination (long). Route, binding and the last topic are empty if no binding had the message |
 //! | path of each record | packed varints; they count the paths from the beginning of the segment |
-//! | the other columns | packed; see [`write_columns`] |
+//! | the other columns | packed; see [`RecordColumns`] |
 //! | number of redriven or emitted messages, of records with a key | varint |
 //! | keys, if there are any | packed; short for each record, empty if it has none |
 //! | digests | eight bytes for each record |
 //!
 //! *Packed* is the length, the compressed length, and the bytes. If both lengths are equal, the
-//! bytes are not compressed.
+//! bytes are not compressed. Otherwise they are compressed with Zstandard, or by version 0.1.0 with Deflate.
+
+mod encode;
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -23,11 +25,12 @@ use bridge_core::codec::{ByteReader, DecodeError, put_long, put_short, put_varin
 use bridge_core::{BindingKey, MessageId, Name, Seq, Timestamp, Topic};
 use foldhash::fast::RandomState;
 
-use super::columns::{Codec, CompressedBytes, IdCompressor, put_difference, read_difference};
-use crate::record::{MessageOutcome, MessagePath, OutcomeKind, PayloadDigest, TrailRecord};
+pub(crate) use self::encode::RecordColumns;
+use super::columns::{CompressedBytes, IdCompressor, read_difference};
+use crate::record::{MessageOutcome, MessagePath, PayloadDigest, TrailRecord};
 
 /// The highest number of records in a block.
-pub(crate) const MAX_RECORDS: usize = 1 << 16;
+const MAX_RECORDS: usize = 1 << 16;
 /// More paths than the writer puts into a segment. A damaged number must not cause a larger
 /// allocation.
 const MAX_PATHS: usize = 1 << 21;
@@ -77,22 +80,6 @@ pub(crate) struct BlockSummary {
 }
 
 impl BlockSummary {
-    fn of(records: &[TrailRecord], lost: u64, now: Timestamp) -> Self {
-        // An imported dead letter ended before it arrived.
-        let ended = records.iter().map(|r| r.ended.max(r.received()));
-        let arrived = records.iter().map(|r| r.received().min(r.ended));
-        let failed = records
-            .iter()
-            .filter(|r| r.outcome.end() != OutcomeKind::Delivered);
-        Self {
-            records: records.len(),
-            failed: failed.count() as u64,
-            lost,
-            earliest: arrived.min().unwrap_or(now),
-            latest: ended.max().unwrap_or(now),
-        }
-    }
-
     pub(super) fn write(&self, out: &mut Vec<u8>) {
         let span = self.latest.since(self.earliest).as_millis();
         put_varint(out, self.records as u64);
@@ -120,112 +107,9 @@ impl BlockSummary {
     }
 }
 
-/// Encodes `records`, at most [`MAX_RECORDS`], as a block that is written at `now`.
-pub(super) fn encode(
-    out: &mut Vec<u8>,
-    records: &[TrailRecord],
-    lost: u64,
-    now: Timestamp,
-    paths: &mut PathDictionary,
-) {
-    let summary = BlockSummary::of(records, lost, now);
-    let first_path = paths.numbers.len() as u64;
-    let (mut added, mut numbers) = (Vec::new(), Vec::new());
-    for record in records {
-        put_varint(&mut numbers, paths.number(&record.message_path, &mut added));
-    }
-    summary.write(out);
-    put_varint(out, first_path);
-    Codec::Deflate.pack(out, &added);
-    Codec::Deflate.pack(out, &numbers);
-    Codec::Deflate.pack(out, &write_columns(records, summary.earliest));
-    let keys = records.iter().map(|record| record.key.as_deref());
-    let key_count = keys.clone().flatten().count();
-    put_varint(
-        out,
-        records
-            .iter()
-            .filter(|it| it.cause.is_some() || it.is_emitted())
-            .count() as u64,
-    );
-    put_varint(out, key_count as u64);
-    if key_count > 0 {
-        let mut column = Vec::new();
-        for key in keys {
-            put_short(&mut column, key.unwrap_or_default().as_bytes());
-        }
-        Codec::Deflate.pack(out, &column);
-    }
-    for record in records {
-        out.extend_from_slice(&record.digest.0);
-    }
-}
-
-/// Writes the columns one after the other: the end (milliseconds after the end of the previous
-/// record), the duration (microseconds), the arrival (its difference from end minus duration), the
-/// rest of the id, and the size. Then follow four lists: the outcomes other than `delivered`, the
-/// causes, the entry numbers of dead letters, and the ids of originals, with one more byte after a
-/// resend. The last list is left out if it is empty.
-fn write_columns(records: &[TrailRecord], earliest: Timestamp) -> Vec<u8> {
-    let mut columns: [Vec<u8>; 5] = Default::default();
-    let [ends, durations, arrivals, ids, sizes] = &mut columns;
-    let (mut before, mut origins) = (earliest.as_millis(), IdCompressor::default());
-    for record in records {
-        let end = record.ended.as_millis();
-        let took = u64::try_from(record.took.as_micros()).unwrap_or(u64::MAX);
-        put_difference(ends, end, before);
-        put_varint(durations, took);
-        put_difference(
-            arrivals,
-            record.id.created_at().as_millis(),
-            arrival(end, took),
-        );
-        origins.write(ids, record.id);
-        put_varint(sizes, record.size);
-        before = end;
-    }
-    let mut out = columns.concat();
-    let outcomes = records.iter().map(|record| match record.outcome {
-        MessageOutcome::Delivered => None,
-        other => Some(other.to_string().into_bytes()),
-    });
-    write_exceptions(&mut out, outcomes);
-    let causes = records
-        .iter()
-        .map(|r| r.cause.map(|id| id.to_bytes().to_vec()));
-    write_exceptions(&mut out, causes);
-    let entries = records.iter().map(|r| r.entry);
-    let entries = entries.map(|entry| Some(entry?.get().to_le_bytes().to_vec()));
-    write_exceptions(&mut out, entries);
-    let originals = records.iter().map(|r| {
-        let id = r.original?.to_bytes().into_iter();
-        Some(id.chain(r.is_resent.then_some(1)).collect())
-    });
-    if records.iter().any(|r| r.original.is_some()) {
-        write_exceptions(&mut out, originals);
-    }
-    out
-}
-
 /// The expected arrival of a message, calculated from its end and its duration.
 const fn arrival(end: u64, took: u64) -> u64 {
     end.wrapping_sub(took / 1_000)
-}
-
-/// Writes the records that have a value: their count, and each value with its distance to the
-/// previous record.
-fn write_exceptions(out: &mut Vec<u8>, all: impl Iterator<Item = Option<Vec<u8>>>) {
-    let some: Vec<_> = all
-        .enumerate()
-        .filter_map(|(at, it)| Some((at, it?)))
-        .collect();
-    put_varint(out, some.len() as u64);
-    let mut before = 0;
-    for (at, bytes) in some {
-        put_varint(out, (at - before) as u64);
-        put_short(out, &bytes);
-        before = at;
-    }
 }
 
 fn read_exceptions<'a>(
@@ -293,7 +177,7 @@ impl<'a> RecordBlock<'a> {
 
     /// Whether a record has this key. This decompresses only the keys.
     pub(crate) fn has_key(&self, key: &str) -> Result<bool, DecodeError> {
-        Ok(split_keys(&self.keys.unpack(Codec::Deflate)?)?.contains(&key.as_bytes()))
+        Ok(split_keys(&self.keys.unpack()?)?.contains(&key.as_bytes()))
     }
 
     /// Adds the paths that are new in this block. If a path is not `wanted`, or was in a damaged
@@ -303,7 +187,7 @@ impl<'a> RecordBlock<'a> {
         paths: &mut Vec<Option<MessagePath>>,
         wanted: impl Fn(&MessagePath) -> bool,
     ) -> Result<(), DecodeError> {
-        let bytes = self.added.unpack(Codec::Deflate)?;
+        let bytes = self.added.unpack()?;
         if bytes.is_empty() {
             return Ok(());
         }
@@ -328,7 +212,7 @@ impl<'a> RecordBlock<'a> {
         &self,
         paths: &[Option<MessagePath>],
     ) -> Result<Vec<(usize, TrailRecord)>, DecodeError> {
-        let numbers = self.numbers.unpack(Codec::Deflate)?;
+        let numbers = self.numbers.unpack()?;
         let mut reader = ByteReader::new(&numbers);
         let mut wanted = Vec::new();
         for at in 0..self.summary.records {
@@ -340,8 +224,8 @@ impl<'a> RecordBlock<'a> {
         if wanted.is_empty() {
             return Ok(Vec::new());
         }
-        let columns = BlockColumns::read(&self.columns.unpack(Codec::Deflate)?, &self.summary)?;
-        let keys = self.keys.unpack(Codec::Deflate)?;
+        let columns = BlockColumns::read(&self.columns.unpack()?, &self.summary)?;
+        let keys = self.keys.unpack()?;
         let keys = split_keys(&keys)?;
         let record = |(at, message_path): (usize, &MessagePath)| {
             let digest = self.digests.get(at * 8..).and_then(|d| d.first_chunk());
@@ -399,7 +283,7 @@ fn split_keys(column: &[u8]) -> Result<Vec<&[u8]>, DecodeError> {
     Ok(keys)
 }
 
-/// The columns that [`write_columns`] has written.
+/// The columns that [`RecordColumns`] has written.
 struct BlockColumns {
     times: Vec<(Timestamp, Duration)>,
     ids: Vec<MessageId>,

@@ -10,6 +10,38 @@ fn by_key(key: &str) -> TrailQuery {
 }
 
 #[test]
+fn each_record_has_the_digest_and_the_key_of_its_payload_whichever_thread_reads_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let clock = Arc::new(ManualClock::new(Timestamp::from_millis(START)));
+    let audit = AuditOptions::default();
+    let (plain, _thread) = Trail::open(storage(folder.path()), LIMITS, audit, clock).unwrap();
+    plain.limit_memory(bridge_core::MemoryBudget::new(0));
+    let keyed = plain.with_key(Some(TrailKey::parse(".id").unwrap()));
+    let mut expected = std::collections::HashMap::new();
+    // The last size is more than may wait for the writer thread.
+    let sizes = [0, 100, 2_000, 300_000, 600_000, 10, 3 << 20];
+    for (n, size) in (0..28).zip(sizes.into_iter().cycle()) {
+        let mut message = message();
+        message.payload = format!(r#"{{"id": {n}}}{}"#, " ".repeat(size)).into();
+        let record = record(n, "t", MessageOutcome::Delivered);
+        let (trail, key) = if n % 2 == 0 {
+            (&keyed, Some(n.to_string()))
+        } else {
+            (&plain, None)
+        };
+        expected.insert(record.id, (PayloadDigest::of(&message.payload), key));
+        trail.record(&message, || record);
+    }
+    assert!(block_on(plain.flush()));
+    let found = plain.search(&TrailQuery::default(), 100).unwrap();
+    let found = found
+        .records
+        .into_iter()
+        .map(|(_, it)| (it.id, (it.digest, it.key)));
+    assert_eq!(expected, found.collect());
+}
+
+#[test]
 fn a_message_is_found_by_its_key_and_by_its_payload() {
     let folder = tempfile::tempdir().unwrap();
     let clock = Arc::new(ManualClock::new(Timestamp::from_millis(START)));

@@ -19,7 +19,7 @@ prop_compose! {
         id in any::<[u8; 16]>(), cause in any::<Option<[u8; 16]>>(), topic in 0..4_u8,
         ended in any::<u64>(), took in 0..u64::MAX / 1_000, size in any::<u64>(),
         digest in any::<[u8; 8]>(), outcome in 0..5_u8, entry in any::<Option<u64>>(),
-        key in prop::option::of(".{1,20}"),
+        key in prop::option::of(".{1,20}"), original in any::<Option<([u8; 16], bool)>>(),
     ) -> TrailRecord {
         let outcome = match outcome {
             0 => MessageOutcome::DeadLetter(Reason::Broker(ReasonCode::NOT_AUTHORIZED)),
@@ -29,7 +29,8 @@ prop_compose! {
         };
         TrailRecord {
             id: MessageId::from_bytes(id), cause: cause.map(MessageId::from_bytes),
-original: None, is_resent: false, message_path: message_path(topic),
+            original: original.map(|it| MessageId::from_bytes(it.0)),
+            is_resent: original.is_some_and(|it| it.1), message_path: message_path(topic),
             ended: Timestamp::from_millis(ended), took: Duration::from_micros(took), outcome, size,
             digest: PayloadDigest(digest), entry: entry.map(Seq::new), key,
         }
@@ -44,7 +45,7 @@ proptest! {
         let (mut paths, mut known) = (PathDictionary::default(), Vec::new());
         for records in [first, then] {
             let mut bytes = Vec::new();
-            encode(&mut bytes, &records, 7, Timestamp::default(), &mut paths);
+            RecordColumns::from(records.clone()).encode(&mut bytes, 7, Timestamp::default(), &mut paths);
             let block = RecordBlock::read(ByteReader::new(&bytes)).unwrap();
             prop_assert_eq!(block.summary.lost, 7);
             block.add_paths(&mut known, |_| true).unwrap();
@@ -59,7 +60,7 @@ proptest! {
         records in prop::collection::vec(record(), 1..9), at in any::<prop::sample::Index>(), byte: u8,
     ) {
         let mut bytes = Vec::new();
-        encode(&mut bytes, &records, 0, Timestamp::default(), &mut PathDictionary::default());
+        RecordColumns::from(records).encode(&mut bytes, 0, Timestamp::default(), &mut PathDictionary::default());
         let at = at.index(bytes.len());
         bytes[at] ^= byte;
         if let Ok(block) = RecordBlock::read(ByteReader::new(&bytes)) {
