@@ -47,7 +47,7 @@ use crate::publish::{WriterRole, WriterShared};
 use crate::role::ConnectionRole;
 use crate::session::lifecycle::{SessionLifecycle, log_protocol};
 use crate::session::task::SessionTask;
-use crate::session::{CloseReason, ConnectedBroker, MqttSession, SessionRole};
+use crate::session::{CloseReason, ConnectedBroker, MqttSession, SessionRole, only_when_woken};
 use crate::stats::Counters;
 use crate::{MqttWriter, SessionConfig, SessionStats};
 
@@ -587,8 +587,8 @@ async fn run(
         tokio::select! {
             biased;
             () = session.run(side, cancel) => {}
-            () = drain_cut_off => {}
-            () = known_filters.keep_adding(|| shared.state.get() == SourceState::Down) => {}
+            () = only_when_woken(drain_cut_off) => {}
+            () = only_when_woken(known_filters.keep_adding(|| shared.state.get() == SourceState::Down)) => {}
         }
         ended.cancel();
     };
@@ -599,8 +599,8 @@ async fn run(
     };
     tokio::join!(
         running,
-        saving,
-        contested::keep_saved(&shared, &store, &ended)
+        only_when_woken(saving),
+        only_when_woken(contested::keep_saved(&shared, &store, &ended))
     );
     if !is_exclusive {
         restart::save_subscriptions(&shared, &known_filters).await;
@@ -752,7 +752,7 @@ impl SessionRole for ReaderRole<'_> {
             match self
                 .shared
                 .closed
-                .run_until_cancelled(self.read(broker))
+                .run_until_cancelled(Box::pin(self.read(broker)))
                 .await
             {
                 Some(close_reason) => close_reason,

@@ -20,6 +20,8 @@ use std::time::Duration;
 
 use bridge_core::{Clock, ConnectionLimits, Permit, ReasonCode};
 use bridge_mqtt::ConnAck;
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -316,6 +318,15 @@ impl MqttSession {
                 renewal = due => renewal,
             }
         };
+        let closing = async {
+            tokio::select! {
+                close_reason = working => close_reason,
+                () = reporting => CloseReason::Closing,
+                () = pass.revoked() => CloseReason::SteppingDown,
+                close_reason = renewal => close_reason,
+                () = cancel.cancelled() => CloseReason::Closing,
+            }
+        };
         let close_reason = tokio::select! {
             disconnect_reason = connection.run() => {
                 // The replica that now holds the lease has taken over the session.
@@ -324,11 +335,7 @@ impl MqttSession {
                 facts.birth_in_flight = !born.load(Ordering::Relaxed);
                 return (disconnect_reason, facts);
             }
-            close_reason = working => close_reason,
-            () = reporting => CloseReason::Closing,
-            () = pass.revoked() => CloseReason::SteppingDown,
-            close_reason = renewal => close_reason,
-            () = cancel.cancelled() => CloseReason::Closing,
+            close_reason = only_when_woken(closing) => close_reason,
         };
         if let CloseReason::Useless(disconnect_reason) = close_reason {
             return (disconnect_reason, CloseFacts::default());
@@ -402,4 +409,11 @@ impl MqttSession {
         self.last_broker = ours.then(|| broker.clone());
         delay
     }
+}
+
+/// Gives `future` a waker of its own. The task of a session wakes for each packet, and would otherwise
+/// poll dozens of futures each time that wait for rare events.
+pub(crate) fn only_when_woken<F: Future>(future: F) -> impl Future<Output = F::Output> {
+    let mut alone: FuturesUnordered<_> = std::iter::once(future).collect();
+    async move { alone.select_next_some().await }
 }

@@ -252,6 +252,60 @@ routes:
     }
 }
 
+#[tokio::test]
+#[ignore = "long suite: it measures memory"]
+async fn the_memory_of_a_burst_goes_back_to_the_system() {
+    let mut gateway = Gateway::start(GatewayOptions::default()).await;
+    let pid = gateway.bridge.pid();
+    let in_use = || {
+        let mut now = PeakMemory {
+            pid,
+            ..PeakMemory::default()
+        };
+        now.measure().unwrap();
+        now.anonymous
+    };
+    let before = in_use();
+    gateway.queue(400, |n| numbered("t/0", n, MIB / 4)).await;
+    let collector = gateway.destination_returns().await;
+    collector.until(400, timeout()).await;
+    let burst = gateway.peak.lock().unwrap().anonymous - before;
+    wait_for(
+        "two thirds of the memory are returned",
+        Duration::from_secs(15),
+        async || (in_use() < before + burst / 3).then_some(()),
+    )
+    .await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: it watches an idle bridge for some seconds"]
+async fn an_idle_bridge_keeps_the_threads_that_watch_its_files_and_its_disk() {
+    let gateway = Gateway::start(GatewayOptions::default()).await;
+    let folder = format!("/proc/{}/task", gateway.bridge.pid().unwrap());
+    let watchers = || -> Vec<_> {
+        let threads = std::fs::read_dir(&folder).unwrap().flatten();
+        let names = threads.map(|thread| thread.path().join("comm"));
+        names
+            .filter(|path| {
+                std::fs::read_to_string(path)
+                    .is_ok_and(|it| matches!(it.trim(), "poll" | "read-file"))
+            })
+            .collect()
+    };
+    // Each of them works once a second.
+    wait_for(
+        "both threads last for three seconds",
+        timeout(),
+        async || {
+            let before = watchers();
+            tokio::time::sleep(Duration::from_secs(3)).await;
+            (before.len() == 2 && watchers() == before).then_some(())
+        },
+    )
+    .await;
+}
+
 /// A message with a topic of its own, which has at least `length` bytes.
 fn unique(number: u64, length: usize) -> RawPublish {
     RawPublish {

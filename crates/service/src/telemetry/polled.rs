@@ -1,6 +1,6 @@
 //! A value that is read from a disk without making the caller wait.
 
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, Weak, mpsc};
 use std::task::{Wake, Waker};
 use std::time::{Duration, Instant};
 use std::{fmt, thread};
@@ -16,6 +16,8 @@ struct PollState<T> {
     interval: Duration,
     /// The result, and when to measure again; `None` while a thread measures.
     latest: Mutex<(T, Option<Instant>)>,
+    /// Asks the thread for a measurement; `None` until it has started. The thread ends when this is dropped.
+    requests: Mutex<Option<mpsc::SyncSender<()>>>,
 }
 
 /// Weak, because `measure` may own the journal, which owns this waker.
@@ -31,6 +33,7 @@ impl<T: Clone + Default + Send + 'static> Polled<T> {
             measure: Box::new(measure),
             interval,
             latest: Mutex::new((T::default(), Some(Instant::now()))),
+            requests: Mutex::default(),
         }))
     }
 
@@ -52,13 +55,25 @@ impl<T: Clone + Default + Send + 'static> Polled<T> {
     fn latest(&self, force: bool) -> T {
         let (mut latest, now) = (self.0.lock(), Instant::now());
         if latest.1.take_if(|due| force || *due <= now).is_some() {
-            let state = self.0.clone();
-            let thread = thread::Builder::new().name("poll".to_owned());
-            if thread.spawn(move || state.refresh()).is_err() {
+            let mut requests = self.0.requests.lock();
+            *requests = requests.take().or_else(|| self.start_thread());
+            if requests.as_ref().is_none_or(|it| it.try_send(()).is_err()) {
                 latest.1 = Some(now + self.0.interval);
             }
         }
         latest.0.clone()
+    }
+
+    /// `None` if the system allows no further thread.
+    fn start_thread(&self) -> Option<mpsc::SyncSender<()>> {
+        let ((requests, requested), state) = (mpsc::sync_channel(1), Arc::downgrade(&self.0));
+        let thread = thread::Builder::new().name("poll".to_owned());
+        let started = thread.spawn(move || {
+            for state in requested.iter().map_while(|()| state.upgrade()) {
+                state.refresh();
+            }
+        });
+        started.ok().map(|_| requests)
     }
 }
 

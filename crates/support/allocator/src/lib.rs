@@ -1,19 +1,23 @@
 //! The memory allocator of the program. This crate has the only unsafe code that the program has of its own:
-//! the declaration of one function of mimalloc. For the design see
+//! the declarations of two functions of mimalloc. For the design see
 //! `docs/adr/0043-the-cost-of-a-message-and-of-a-route.md`.
 
+use std::cell::Cell;
 use std::ffi::{c_int, c_long};
+use std::time::{Duration, Instant};
 
 pub use mimalloc::MiMalloc;
 
 /// `mi_option_purge_delay` in `mimalloc.h`.
 const PURGE_DELAY: c_int = 15;
 const PURGE_DELAY_MS: c_long = 50;
+const COLLECT_INTERVAL: Duration = Duration::from_secs(1);
 
-// SAFETY: the signature is that in `mimalloc.h`. The function checks the number of the option, and stores
-// one number.
+// SAFETY: the signatures are those in `mimalloc.h`. The first function checks the number of the option, and
+// stores one number. The second one touches only memory that is free, and any thread may call it.
 unsafe extern "C" {
     safe fn mi_option_set_default(option: c_int, value: c_long);
+    safe fn mi_collect(force: bool);
 }
 
 /// Lets mimalloc give free memory back to the kernel after 50 ms, unless `MIMALLOC_PURGE_DELAY` is set.
@@ -23,6 +27,21 @@ unsafe extern "C" {
 /// large messages drains, that can be twice the memory that is in use (I34).
 pub fn release_free_memory_early() {
     mi_option_set_default(PURGE_DELAY, PURGE_DELAY_MS);
+}
+
+/// Gives free memory back to the kernel, at most once a second in each thread. Call this before a thread
+/// waits for work.
+///
+/// mimalloc has no thread of its own, and returns memory only while it is used. So a process that is idle
+/// after a burst would keep the memory of that burst.
+pub fn release_free_memory() {
+    thread_local! {
+        static LATEST: Cell<Instant> = Cell::new(Instant::now());
+    }
+    if LATEST.get().elapsed() >= COLLECT_INTERVAL {
+        mi_collect(true);
+        LATEST.set(Instant::now());
+    }
 }
 
 #[cfg(test)]

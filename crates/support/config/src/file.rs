@@ -22,6 +22,24 @@ const SHELL_TIMEOUT: Duration = Duration::from_secs(60);
 /// The threads that did not end in time. Nothing can interrupt them, so a path gets no second one.
 static STUCK: Mutex<Vec<(PathBuf, JoinHandle<()>)>> = Mutex::new(Vec::new());
 
+/// A thread that waits for the next read. A running bridge reads its files every second.
+static IDLE: Mutex<Option<ReaderThread>> = Mutex::new(None);
+
+/// A thread that asks the file system. It ends when `requests` is dropped.
+struct ReaderThread {
+    requests: mpsc::SyncSender<Box<dyn FnOnce() + Send>>,
+    handle: JoinHandle<()>,
+}
+
+impl ReaderThread {
+    fn start() -> io::Result<Self> {
+        let (requests, requested) = mpsc::sync_channel::<Box<dyn FnOnce() + Send>>(1);
+        let thread = thread::Builder::new().name("read-file".to_owned());
+        let handle = thread.spawn(move || requested.iter().for_each(|request| request()))?;
+        Ok(Self { requests, handle })
+    }
+}
+
 /// Why a file cannot be used.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages describe the variants")]
@@ -98,14 +116,20 @@ fn within<T: Send + 'static>(
         return Err(ReadFileError::TimedOut(timeout));
     }
     let ((tell, told), own) = (mpsc::sync_channel(1), path.to_owned());
-    let thread = thread::Builder::new().name("read-file".to_owned());
+    let idle = IDLE.lock().take();
+    let thread = idle
+        .map_or_else(ReaderThread::start, Ok)
+        .map_err(ReadFileError::Io)?;
     // The caller may have stopped waiting.
-    let thread = thread.spawn(move || drop(tell.send(ask(&own))));
-    let thread = thread.map_err(ReadFileError::Io)?;
-    told.recv_timeout(timeout).map_err(|_| {
-        lock().push((path.to_owned(), thread));
-        ReadFileError::TimedOut(timeout)
-    })
+    let request = Box::new(move || drop(tell.send(ask(&own))));
+    if thread.requests.send(request).is_ok()
+        && let Ok(answer) = told.recv_timeout(timeout)
+    {
+        *IDLE.lock() = Some(thread);
+        return Ok(answer);
+    }
+    lock().push((path.to_owned(), thread.handle));
+    Err(ReadFileError::TimedOut(timeout))
 }
 
 fn read_blocking(path: &Path, limit: u64, may_be_pipe: bool) -> Result<Vec<u8>, ReadFileError> {

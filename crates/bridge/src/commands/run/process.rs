@@ -21,6 +21,7 @@ pub(crate) fn run(config: Config, mut environment: Environment) -> anyhow::Resul
         tokio::runtime::Builder::new_multi_thread()
             .worker_threads(count)
             .thread_name(name)
+            .on_thread_park(bridge_allocator::release_free_memory)
             .enable_all()
             .build()
             .context("cannot start the threads of the service")

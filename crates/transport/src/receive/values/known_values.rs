@@ -56,7 +56,16 @@ pub(in crate::receive) async fn keep_saved(
 ) {
     let (mut saved, mut pause, mut fails) = (None, CHECK_INTERVAL, false);
     loop {
-        let is_last = ended.run_until_cancelled(sleep(pause)).await.is_none();
+        let due = async {
+            sleep(pause).await;
+            // If there is no file, nothing has to be saved until the session has a two-way route.
+            if saved == Some(None) {
+                shared
+                    .until_wanted(|it| it.subscriptions.iter().any(|one| it.is_two_way(one)))
+                    .await;
+            }
+        };
+        let is_last = ended.run_until_cancelled(due).await.is_none();
         let values = shared.writer.retained_echoes().crossed_values();
         let configuration = configuration(shared).filter(|_| !values.is_empty());
         let content = configuration.map(|configuration| encode(configuration, &values));
