@@ -351,8 +351,8 @@ impl StatusReader {
         for (route, spec, key, usage, lane) in bindings {
             let source = sources.get_mut(&route.source);
             let trend = memory.trends.entry(key.clone()).or_default();
-            let (reads, throttled) = (source.is_some(), throttles.get(&spec.sink).copied());
-            trend.update(&lane, usage.queue, reads, throttled, now.monotonic);
+            let (reads, buffered) = (source.is_some(), throttles.get(&spec.sink).copied());
+            trend.update(&lane, usage.queue, reads, buffered, now.monotonic);
             let link = status.sinks.get(&spec.sink);
             let facts = BindingFacts {
                 key: &key,
@@ -366,7 +366,7 @@ impl StatusReader {
                 },
                 trend,
                 link: link.map(|link| (*link, outages.get(&spec.sink))),
-                is_throttled: throttled.is_some(),
+                is_throttled: buffered.is_some(),
                 limit: limits.remove(&key),
                 transfer_time: (topology.sinks.get(&spec.sink))
                     .map_or(Duration::ZERO, |sink| sink.transfer_time()),

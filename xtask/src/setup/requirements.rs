@@ -258,7 +258,7 @@ pub const LONG: &[Requirement] = &[
         why: "the alert rules",
         origin: Origin::Apt("prometheus"),
         is_met: || has("prometheus"),
-        only_for: Some("test(each_alert_fires) | test(every_alert_rule_has_a_test)"),
+        only_for: Some("test(each_condition_and_each_alert) | test(every_alert_rule_has_a_test)"),
     },
 ];
 

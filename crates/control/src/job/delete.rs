@@ -255,8 +255,8 @@ impl DeleteWorker {
             })?;
         }
         let why = "steps have changed some stored messages, and the archive lacks their originals, so the \
-                   selection may miss them. Select them by their topic, or by what they contain now. Each \
-                   delete by content says this until they have left";
+                   selection may miss them. Select them by their topic, or by what they contain now. Every \
+                   delete by content gives this error as long as these messages are stored";
         self.fail("original_missing", originals.count() as u64, why);
         Ok(())
     }

@@ -64,7 +64,7 @@ pub struct AggregateSettings {
     pub kind: ReadingKind,
     /// A jq expression for what has windows of its own, such as `.device`. The default is the topic.
     pub key: Option<Expression>,
-    /// A window closes at the first later reading of its key, or after this time without a reading, while the
+    /// A window closes when its key gets a reading of a later window, or after this time without a reading, while the
     /// source is connected; the default is twice `every`.
     #[schemars(transform = duration("1s", "730d"))]
     pub idle: Option<Duration>,

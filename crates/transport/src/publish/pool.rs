@@ -115,8 +115,8 @@ impl WriterPool {
         let Some((member, handle)) = open.filter(|_| link.is_up() && self.link() == link) else {
             return link_down([publication.reply]);
         };
-        let (buffer, line) = (member.buffer.lock().await, &member.writer.shared.line);
-        while !self.levels.lock().has_room(index, line.now()) {
+        let (buffer, client) = (member.buffer.lock().await, &member.writer.shared.line);
+        while !self.levels.lock().has_room(index, client.now()) {
             member.taken.notified().await;
         }
         if let Ok(place) = buffer.reserve().await {

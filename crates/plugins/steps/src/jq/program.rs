@@ -31,7 +31,7 @@ const MAIN: &str = "_expression";
 
 type Variable = (&'static str, fn(&StepInput<'_>) -> ValR<Metered>);
 
-#[allow(clippy::cast_precision_loss)]
+#[expect(clippy::cast_precision_loss, reason = "a time in jq is a float")]
 const VARIABLES: [Variable; 7] = [
     ("$topic", |input| Ok(Metered::text(input.topic.as_str()))),
     ("$levels", |input| {

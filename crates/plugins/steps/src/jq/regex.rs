@@ -178,7 +178,10 @@ fn check_text(text: &str, pattern: &str, flags: &str) {
 
 /// A group of a match, as `match` gives it. Positions count characters; `before` is an earlier position
 /// in bytes and in characters. Only the whole match has no `name`.
-#[allow(clippy::option_option)]
+#[expect(
+    clippy::option_option,
+    reason = "the whole match has no name, and the name of a group may be null"
+)]
 fn describe(
     text: &str,
     before: (usize, usize),

@@ -86,12 +86,15 @@ fn time_zone(name: &Metered) -> ValR<TimeZone, Metered> {
     zone.ok_or_else(|| error("there is no such time zone; write a name such as Europe/Berlin"))
 }
 
-#[allow(clippy::cast_precision_loss)]
+#[expect(clippy::cast_precision_loss, reason = "a time in jq is a float")]
 fn seconds(time: Timestamp) -> Metered {
     (time.as_microsecond() as f64 / 1e6).into()
 }
 
-#[allow(clippy::cast_possible_truncation)]
+#[expect(
+    clippy::cast_possible_truncation,
+    reason = "a number that is too large is refused as a time"
+)]
 fn to_timestamp(seconds: &Metered) -> ValR<Timestamp, Metered> {
     charge(30);
     let micros = (seconds.as_float()? * 1e6).round();

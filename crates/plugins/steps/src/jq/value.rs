@@ -82,7 +82,10 @@ impl Metered {
     }
 
     /// A computed number. A whole one is an integer, as in jq: `4 / 2` is `2`, not `2.0`.
-    #[allow(clippy::cast_possible_truncation)]
+    #[expect(
+        clippy::cast_possible_truncation,
+        reason = "only a small whole number is converted"
+    )]
     fn number(number: Num) -> Self {
         Self(Val::Num(match number {
             Num::Float(float) if float.fract() == 0.0 && float.abs() < MAX_EXACT => {
@@ -142,7 +145,6 @@ impl Metered {
                 charge_copy(&self.0);
                 charge_copy(&right.0);
                 // Only the count of references in a value can change, and the order does not read it.
-                #[allow(clippy::mutable_key_type)]
                 let unwanted: BTreeSet<_> = unwanted.iter().map(copy).collect();
                 let items = items.iter().map(copy);
                 return Ok(items.filter(|item| !unwanted.contains(item)).collect());
@@ -484,10 +486,11 @@ impl ops::Neg for Metered {
 }
 
 /// The items that the key `{start, end}` means in a list of `length` items.
-#[allow(
+#[expect(
     clippy::cast_possible_truncation,
     clippy::cast_precision_loss,
-    clippy::cast_sign_loss
+    clippy::cast_sign_loss,
+    reason = "the bounds are floats in jq, and are limited to the length"
 )]
 pub(super) fn slice_bounds(
     key: &jaq_json::Map,

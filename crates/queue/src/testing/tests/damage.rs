@@ -300,7 +300,10 @@ fn an_older_format_is_read_and_gets_a_segment_that_older_programs_refuse() {
     for _ in 0..2 {
         let (journal, report) = open(&disk);
         assert!(report.damage.is_empty(), "{report:?}");
-        assert_eq!(numbers(&journal, 0, View::Queue), Vec::from_iter(0..10));
+        assert_eq!(
+            numbers(&journal, 0, View::Queue),
+            (0..10).collect::<Vec<_>>()
+        );
         drop(journal);
         let versions = segments(&disk).into_values().map(|it| u16::from(it[8]));
         assert_eq!(versions.collect::<Vec<_>>(), [VERSION - 1, VERSION]);

@@ -135,7 +135,7 @@ async fn a_websocket_is_opened_plain_and_in_tls() {
 }
 
 #[tokio::test]
-async fn an_address_of_version_6_and_a_unix_socket_are_ways_in() {
+async fn clients_connect_over_ipv6_and_over_a_unix_socket() {
     let broker = Mosquitto::builder().ipv6().unix_socket().start().await;
     let stream = TcpStream::connect(("::1", broker.ipv6_port())).await;
     assert!(accepted(hello(stream.unwrap()).await.unwrap()));
