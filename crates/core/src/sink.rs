@@ -97,6 +97,12 @@ pub trait Sink: Send + Sync + fmt::Debug {
         0
     }
 
+    /// The share of the recent messages that has taken the busiest of the
+    /// [connections](ConnectionLimits::connections), in percent.
+    fn busiest_percent(&self) -> u64 {
+        100
+    }
+
     /// What sets [`ConnectionLimits::window`], and which setting would allow more, in words.
     fn describe_window(&self) -> Option<String> {
         None
@@ -374,7 +380,7 @@ pub enum Unanswered {
     /// No byte of the message was written to the socket.
     NeverSent,
     /// The message was not sent, although the link is up: an older message of its key has to be sent
-    /// again, or the binding has [recalled](Sink::recall) it.
+    /// again, the binding has [recalled](Sink::recall) it, or it has expired in a buffer of the sink.
     Recalled,
     /// Some or all of the message was written to the socket: the broker may have it.
     MayHaveBeenSent,

@@ -1,6 +1,6 @@
 //! Finds the window or the rate that limits a backlog (decision 80).
 //!
-//! A window is also full if the line is narrow or the destination is slow, and a larger one would not
+//! A window is also full if the bandwidth is low or the destination is slow, and a larger one would not
 //! help then. But it cannot carry more than its size in each round trip (Little's law). So a window is
 //! the limit only if the measured rate comes close to that, for the shortest latency that was seen.
 
@@ -20,7 +20,7 @@ const REACHED_PERCENT: u64 = 75;
 /// The same for a window, if a declared rate seems to be reached too.
 const CLEARLY_REACHED_PERCENT: u64 = 90;
 /// Other transports than MQTT send up to this many messages in one request. All of them have the same
-/// latency, also on a narrow line, so it says nothing about a window of this size.
+/// latency, also with a low bandwidth, so it says nothing about a window of this size.
 const FULL_REQUEST: u64 = 1_000;
 
 /// What a binding, or all bindings of a session, have recently sent.
@@ -92,7 +92,8 @@ impl Throughput {
             Some(_) => CLEARLY_REACHED_PERCENT,
             None => REACHED_PERCENT,
         };
-        let shared = u64::from(limits.window) * u64::from(limits.connections);
+        // How many messages all connections have in flight when the window of the busiest one is full.
+        let shared = u64::from(limits.window) * 100 / sink.busiest_percent().max(1);
         let own = u64::from(spec.max_in_flight.get());
         let is_measurable = spec.envelope.order_by.is_none() || own < FULL_REQUEST;
         if own < shared && is_measurable && self.fills(own, percent) {

@@ -329,7 +329,7 @@ async fn the_status_names_the_window_or_the_rate_that_limits_a_backlog() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_full_window_on_a_narrow_line_is_not_named_as_the_limit() {
+async fn a_full_window_is_not_named_as_the_limit_if_the_bandwidth_is_low() {
     let world = LongLine::with_connections(accepting(), 1).await;
     world.line.bandwidth(Some(64_000));
     for _ in 0..300 {
@@ -347,4 +347,58 @@ async fn connections_that_wait_long_for_their_bandwidth_are_not_stalled() {
         (world.fixture.source).arrive_with("t", |it| it.payload = vec![0; 1_000].into());
     }
     assert!(world.limit(0).await.contains("limits.bandwidth"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_status_names_the_window_also_if_the_topics_fill_only_some_connections() {
+    for (topics, is_single) in [(&["t/0", "t/0", "t/1"][..], false), (&["t/0"], true)] {
+        let world = LongLine::with_connections(accepting(), 8).await;
+        for topic in topics.iter().cycle().take(2_500) {
+            world.fixture.source.arrive(topic);
+        }
+        let cause = world.limit(0).await;
+        assert!(cause.contains("Receive Maximum"), "{cause}");
+        assert_eq!(cause.contains("a single topic"), is_single, "{cause}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn i08_a_message_that_expires_in_the_buffer_of_its_connection_is_not_sent() {
+    let mut world = LongLine::with_connections(accepting(), 2).await;
+    // After this backlog, a buffer has room for about 200 messages.
+    world.send_backlog((0..600).map(|_| 0)).await;
+    world.drain().await;
+    world.line.delay(Duration::from_secs(2));
+    for _ in 0..150 {
+        (world.fixture.source).arrive_with("t/0", |it| it.properties.message_expiry = Some(2));
+    }
+    sleep(Duration::from_secs(60)).await;
+    assert_eq!(world.fixture.waiting(0), (0, 0, 0));
+    // As with one connection: a full window, and the message that has waited for a place in it.
+    assert_eq!(world.broker.publish_count(), 600 + 21);
+}
+
+/// This looks like a client id without rights, so the topics of that connection are deferred.
+#[tokio::test(start_paused = true)]
+async fn i36_a_connection_that_fails_on_every_message_for_a_while_costs_time_and_no_message() {
+    let recovers_at = Instant::now() + Duration::from_secs(20);
+    let broker = ScriptedBroker::in_memory(move |mut client| async move {
+        let is_faulty = client.expect_connect().await.client_id == "up-c2";
+        client
+            .send_packet(&RawPacket::ConnAck(RawConnAck::default()))
+            .await;
+        let behaviour = Behaviour::new().reply(move |_| {
+            if is_faulty && Instant::now() < recovers_at {
+                PublishReply::Close
+            } else {
+                PublishReply::Accept
+            }
+        });
+        client.behave(&behaviour).await;
+    });
+    let mut world = LongLine::with_connections(broker, 4).await;
+    world.send_backlog((0..400).map(|n| n % 20)).await;
+    sleep(Duration::from_secs(180)).await;
+    assert_eq!(world.fixture.waiting(0), (0, 0, 0));
+    world.assert_in_order(400);
 }

@@ -16,8 +16,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    BoxFuture, Clock, ConnectionLimits, LinkState, Outage, Permit, Publication, ReconnectOutcome,
-    Sink, Topic, process_task,
+    Answer, BoxFuture, Clock, ConnectionLimits, LinkState, Outage, Permit, Publication,
+    ReconnectOutcome, Sink, Topic, Unanswered, process_task,
 };
 use bridge_transport_kit::{SessionStats, SessionWriter};
 use futures_util::future::{join_all, select_all};
@@ -57,7 +57,8 @@ struct PoolMember {
     taken: Arc<Notify>,
 }
 
-type BufferedMessage = (Arc<PublishHandle>, Publication);
+/// The connection, the message, and the monotonic time at which the lane has offered it.
+type BufferedMessage = (Arc<PublishHandle>, Publication, Duration);
 
 impl WriterPool {
     /// Starts connecting. Must be called within a tokio runtime.
@@ -102,6 +103,14 @@ impl WriterPool {
         self.members.iter().map(|member| &member.writer)
     }
 
+    /// Adds to the description of a limit if more connections would probably not help.
+    fn with_spread(&self, mut limit: String) -> String {
+        if self.busiest_percent() >= 90 {
+            limit += "; but nearly all messages take one connection now, and more connections do not help a single topic";
+        }
+        limit
+    }
+
     /// Puts a message into the buffer of its connection, if the pool still has this `link`.
     async fn admit(&self, publication: Publication, link: LinkState) {
         let topic = &publication.outgoing.message.topic;
@@ -115,13 +124,14 @@ impl WriterPool {
         let Some((member, handle)) = open.filter(|_| link.is_up() && self.link() == link) else {
             return link_down([publication.reply]);
         };
+        let offered_at = member.writer.shared.line.now();
         let (buffer, client) = (member.buffer.lock().await, &member.writer.shared.line);
         while !self.levels.lock().has_room(index, client.now()) {
             member.taken.notified().await;
         }
         if let Ok(place) = buffer.reserve().await {
             self.levels.lock().added(index);
-            place.send((handle, publication));
+            place.send((handle, publication, offered_at));
         }
     }
 }
@@ -164,7 +174,12 @@ impl Sink for WriterPool {
     }
 
     fn throttled_by(&self) -> Option<String> {
-        self.writers().find_map(Sink::throttled_by)
+        Some(self.with_spread(self.writers().find_map(Sink::throttled_by)?))
+    }
+
+    fn busiest_percent(&self) -> u64 {
+        let now = self.writers().next().map(|it| it.shared.line.now());
+        self.levels.lock().busiest_percent(now.unwrap_or_default())
     }
 
     fn buffered(&self) -> u64 {
@@ -172,7 +187,7 @@ impl Sink for WriterPool {
     }
 
     fn describe_window(&self) -> Option<String> {
-        self.writers().next()?.describe_window()
+        Some(self.with_spread(self.writers().next()?.describe_window()?))
     }
 
     fn reconnect_now(&self) -> ReconnectOutcome {
@@ -220,9 +235,18 @@ async fn publish_buffered(
     levels: Arc<Mutex<BufferLevels>>,
     taken: Arc<Notify>,
 ) {
-    while let Some((handle, publication)) = messages.recv().await {
-        // After a stop, the message is still in its queue.
-        if !publication.reply.is_abandoned() {
+    while let Some((handle, mut publication, offered_at)) = messages.recv().await {
+        // The expiry counts down in the buffer too (I08).
+        let waited = shared.line.now().saturating_sub(offered_at).as_secs();
+        let expiry = &mut publication.outgoing.message.properties.message_expiry;
+        *expiry = expiry.map(|it| it.saturating_sub(waited.try_into().unwrap_or(u32::MAX)));
+        if waited > 0 && *expiry == Some(0) {
+            // The lane applies `on_expired`.
+            publication
+                .reply
+                .send(Ok(Answer::Unanswered(Unanswered::Recalled)));
+        } else if !publication.reply.is_abandoned() {
+            // An abandoned message is left out, because it is still in its queue after the stop.
             handle.send(&shared, vec![publication]).await;
         }
         let sent_at = shared.link.get().is_up().then(|| shared.line.now());

@@ -165,6 +165,11 @@ impl CheckedSession {
         };
         if let Some((why, remedy)) = config.needs_one_connection().or(obstacle) {
             session.section.key("connections").error(why, remedy);
+        } else if config.protocol == Protocol::V311 {
+            session.section.key("connections").warn(
+                "on MQTT 3.1.1, a broker may acknowledge and then drop the messages of a client id that lacks the right to publish them",
+                &format!("give the client ids up to `{longest_id}` the rights of `{}`; a rule with the client id in its topic, such as `%c` in Mosquitto, does not do that", config.client_id),
+            );
         }
     }
 

@@ -170,6 +170,8 @@ fn several_connections_are_refused_where_they_cannot_work() {
             "{expected}: {shown}"
         );
     }
+    let (config, report) = validate(&with("protocol: 3.1.1").replace("topic:", "qos: 1, topic:"));
+    assert!(config.is_some() && report.render(ColorMode::Plain).contains("`%c`"));
     let config = good(&with("preset: aws-iot"));
     assert_eq!(config.routes[0].bindings[0].max_in_flight.get(), 3_300);
 }

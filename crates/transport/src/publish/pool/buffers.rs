@@ -49,6 +49,18 @@ impl BufferLevels {
         }
     }
 
+    /// The share of the recent messages that the busiest connection has sent, in percent.
+    pub(super) fn busiest_percent(&self, now: Duration) -> u64 {
+        let sent = self
+            .0
+            .iter()
+            .map(|it| it.sent_until(now).iter().sum::<u64>());
+        match (sent.clone().max(), sent.sum::<u64>()) {
+            (Some(most), all @ 1..) => (most * 100).div_ceil(all),
+            _ => 100 / self.0.len().max(1) as u64,
+        }
+    }
+
     pub(super) fn total(&self) -> u64 {
         self.0.iter().map(|it| it.waiting).sum()
     }
