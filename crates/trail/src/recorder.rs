@@ -24,6 +24,8 @@ use crate::writer::{RETENTION_INTERVAL, TrailWriter};
 const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 /// Messages wait this long for a writer that takes no records. Then they go on, and records are lost.
 const MAX_WAIT: Duration = Duration::from_secs(2);
+/// With more unwritten blocks than this, messages wait for the writer, because a kill would lose them all.
+const MAX_WAITING_BLOCKS: usize = 3;
 
 /// Up to this size, the digest of a payload costs less than handing the payload to the writer thread.
 const SMALL_PAYLOAD_BYTES: usize = 512;
@@ -56,8 +58,7 @@ struct RecordBuffer {
     payload_bytes: usize,
     /// The memory of their columns in bytes.
     record_bytes: usize,
-    /// Set while they take more than a third of their room: since when the writer has taken none.
-    /// The rest of the room is for the messages in flight.
+    /// Set while the writer [is behind](Self::is_behind): since when it has taken no records.
     behind_since: Option<Instant>,
     /// In the archive: the blocks that are not written yet, and their size in bytes.
     messages: VecDeque<MessageColumns>,
@@ -211,6 +212,12 @@ impl RecordBuffer {
         usize::try_from(self.budget.trail() / 4).unwrap_or(usize::MAX)
     }
 
+    /// Whether too many blocks wait, or the records take more than a third of their room. The rest of
+    /// the room is for the messages in flight.
+    fn is_behind(&self) -> bool {
+        self.records.len() > MAX_WAITING_BLOCKS || self.record_bytes > self.quarter()
+    }
+
     fn should_read_payloads(&self) -> bool {
         self.payload_bytes >= READ_AT_BYTES.min(self.quarter() / 2)
     }
@@ -291,7 +298,7 @@ impl Recorder {
                 });
             }
         }
-        if waiting.record_bytes > quarter && waiting.behind_since.is_none() {
+        if waiting.is_behind() && waiting.behind_since.is_none() {
             waiting.behind_since = Some(Instant::now());
             self.is_behind.store(true, Ordering::Relaxed);
         }
@@ -511,7 +518,7 @@ impl Recorder {
             let (mut columns, unread) = waiting.records.pop_front().unwrap_or_default();
             waiting.payload_bytes -= UnreadPayload::total_bytes(&unread);
             waiting.record_bytes -= columns.bytes();
-            let is_behind = waiting.record_bytes > waiting.quarter();
+            let is_behind = waiting.is_behind();
             waiting.behind_since = is_behind.then(Instant::now);
             self.is_behind.store(is_behind, Ordering::Relaxed);
             let lost = std::mem::take(&mut waiting.lost);
@@ -587,6 +594,10 @@ mod tests {
             digest: PayloadDigest::default(),
             key: None,
         };
+        let with_much_memory = Recorder::default();
+        (0..50_000).for_each(|_| with_much_memory.add(record.clone(), None));
+        assert!(with_much_memory.is_behind());
+
         let (recorder, budget) = (Recorder::default(), MemoryBudget::new(0));
         recorder.limit_memory(budget);
         while !recorder.is_behind() && recorder.lost() == 0 {

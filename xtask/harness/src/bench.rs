@@ -47,7 +47,7 @@ const QUIET_CHECK: Duration = Duration::from_secs(1);
 /// messages would take minutes.
 const MOST_WINDOWS: u64 = 30;
 
-/// Without an option for one load, this measures all loads, and writes the results into the book
+/// Without an option for one load, this measures all loads. With at least three rounds, it writes the results into the book
 #[derive(Debug, Args)]
 #[command(args_conflicts_with_subcommands = true)]
 pub(crate) struct BenchArgs {
@@ -146,11 +146,7 @@ pub(crate) fn run(args: &BenchArgs) -> Result<()> {
     let reports = match (&args.what, &args.load) {
         (Some(What::Journal(args)), _) => return journal::run(args),
         (_, Some(load)) => measure(&args.setup, &loads(load)?)?,
-        (_, None) => {
-            let reports = measure(&args.setup, &suite::loads())?;
-            suite::write_into_book(&reports)?;
-            reports
-        }
+        (_, None) => measure(&args.setup, &suite::loads())?,
     };
     if args.json {
         let reports = reports.iter().map(Report::to_json);
@@ -158,6 +154,10 @@ pub(crate) fn run(args: &BenchArgs) -> Result<()> {
     } else {
         let tables: String = reports.iter().map(Report::render).collect();
         print!("{tables}{NOTES}");
+    }
+    // With fewer rounds, one lucky run would decide the median.
+    if args.load.is_none() && args.setup.rounds >= 3 {
+        suite::write_into_book(&reports)?;
     }
     Ok(())
 }
@@ -196,7 +196,11 @@ fn loads(args: &LoadArgs) -> Result<Vec<(Load, Vec<Contender>)>> {
             steps: args.steps,
         };
         let able = contenders.iter().filter(|it| it.can_run(load));
-        Ok((load, able.copied().collect()))
+        let able: Vec<_> = able.copied().collect();
+        if able.is_empty() {
+            bail!("no contender of --only can run this load: add `live`");
+        }
+        Ok((load, able))
     };
     windows.iter().map(load).collect()
 }

@@ -75,7 +75,7 @@ impl Throughput {
     /// The limit at which a binding with this throughput sends, with the setting that would help.
     /// `session` is the sum for `sink`.
     pub(crate) fn limit(
-        self,
+        mut self,
         spec: &BindingSpec,
         sink: &dyn Sink,
         session: Self,
@@ -96,6 +96,10 @@ impl Throughput {
         let shared = u64::from(limits.window) * 100 / sink.busiest_percent().max(1);
         let own = u64::from(spec.max_in_flight.get());
         let is_measurable = spec.envelope.order_by.is_none() || own < FULL_REQUEST;
+        if spec.envelope.order_by.is_none() {
+            // On one connection, the latency of a binding includes the wait behind the other bindings.
+            self.min_latency = session.min_latency;
+        }
         if own < shared && is_measurable && self.fills(own, percent) {
             Some(spec.describe_window())
         } else if session.fills(shared, percent) {

@@ -240,6 +240,7 @@ async fn publish_buffered(
         let waited = shared.line.now().saturating_sub(offered_at).as_secs();
         let expiry = &mut publication.outgoing.message.properties.message_expiry;
         *expiry = expiry.map(|it| it.saturating_sub(waited.try_into().unwrap_or(u32::MAX)));
+        let mut sent_at = None;
         if waited > 0 && *expiry == Some(0) {
             // The lane applies `on_expired`.
             publication
@@ -248,8 +249,8 @@ async fn publish_buffered(
         } else if !publication.reply.is_abandoned() {
             // An abandoned message is left out, because it is still in its queue after the stop.
             handle.send(&shared, vec![publication]).await;
+            sent_at = shared.link.get().is_up().then(|| shared.line.now());
         }
-        let sent_at = shared.link.get().is_up().then(|| shared.line.now());
         levels.lock().removed(index, sent_at);
         taken.notify_one();
     }

@@ -37,7 +37,7 @@ impl BufferLevels {
         }
     }
 
-    /// `sent_at` is `None` if the connection has ended.
+    /// `sent_at` is `None` if the message was not sent.
     pub(super) fn removed(&mut self, index: usize, sent_at: Option<Duration>) {
         let Some(level) = self.0.get_mut(index) else {
             return;
