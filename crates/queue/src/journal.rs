@@ -176,6 +176,13 @@ impl Journal {
         drop(self.shared.on_full.set(waker));
     }
 
+    /// Calls `on_idle` on a thread of the journal that has had no work for a second, and has freed its
+    /// buffers. An allocator with a heap for each thread can return that memory only from there.
+    /// Only the first function is kept.
+    pub fn call_when_idle(&self, on_idle: fn()) {
+        self.shared.on_idle.get_or_init(|| on_idle);
+    }
+
     /// The metrics of the journal.
     pub fn stats(&self) -> JournalStats {
         let guard = self.shared.lock();

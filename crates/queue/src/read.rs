@@ -8,7 +8,7 @@ use bridge_core::{DeadLetterSelector, ReadFrom, ReadLimit, Seq, StoredEntry, Vie
 use crate::index::entry::{EntryLocation, FrameLocation};
 use crate::index::{JournalIndex, SlotId, seq_after};
 use crate::read::fetch::{FetchError, FrameAddress, FrameFetcher, unreadable};
-use crate::shared::{JournalShared, Responder};
+use crate::shared::{IDLE_AFTER, JournalShared, Responder};
 
 pub(crate) mod fetch;
 pub(crate) mod walk;
@@ -108,7 +108,12 @@ impl JournalReader {
     pub(crate) fn run(mut self) {
         loop {
             self.catch_up();
-            match self.jobs.recv() {
+            let job = self.jobs.recv_timeout(IDLE_AFTER).or_else(|_| {
+                self.fetcher.clear_read_ahead();
+                self.shared.on_idle.get().inspect(|on_idle| on_idle());
+                self.jobs.recv()
+            });
+            match job {
                 Ok(job) => self.perform(job),
                 Err(_) => return,
             }

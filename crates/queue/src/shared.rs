@@ -23,6 +23,8 @@ use crate::shared::retained::RetainedTimes;
 
 /// The pause before settles are written again after a failure.
 const SETTLE_RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The writer and the reader free their buffers after this time without work.
+pub(crate) const IDLE_AFTER: Duration = Duration::from_secs(1);
 
 /// The channel for the answer to a caller.
 pub(crate) type Responder<T> = oneshot::Sender<Result<T, StoreError>>;
@@ -155,6 +157,8 @@ pub(crate) struct JournalShared {
     reader: OnceLock<Waker>,
     /// See [`crate::Journal::wake_when_full`].
     pub(crate) on_full: OnceLock<Waker>,
+    /// See [`crate::Journal::call_when_idle`].
+    pub(crate) on_idle: OnceLock<fn()>,
     pub(crate) disk: Arc<dyn FileSystem>,
     pub(crate) layout: FolderLayout,
     pub(crate) options: JournalOptions,
@@ -186,6 +190,7 @@ impl JournalShared {
             writer: OnceLock::new(),
             reader: OnceLock::new(),
             on_full: OnceLock::new(),
+            on_idle: OnceLock::new(),
             disk,
             layout,
             options,

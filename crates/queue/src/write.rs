@@ -16,7 +16,7 @@ use crate::index::space::JournalBudget;
 use crate::options::JournalOptions;
 use crate::read::fetch::FrameFetcher;
 use crate::shared::retained::RetainedFile;
-use crate::shared::{DelayedPuts, JournalShared, Settles, WriteRequest};
+use crate::shared::{DelayedPuts, IDLE_AFTER, JournalShared, Settles, WriteRequest};
 use crate::write::active::{ActiveSegment, AppendResult};
 use crate::write::background::BackgroundWork;
 use crate::write::batch::WriteBatch;
@@ -73,6 +73,8 @@ pub(crate) struct JournalWriter {
     pub(crate) now: Duration,
     /// Buffers for the next batches.
     buffers: Vec<Vec<u8>>,
+    /// When these buffers are freed, unless another batch is written before.
+    idle_at: Option<Duration>,
 }
 
 /// A journal that was read, and the place where writing continues.
@@ -115,6 +117,7 @@ impl JournalWriter {
             retained: RetainedFile::default(),
             now: Duration::ZERO,
             buffers: Vec::new(),
+            idle_at: None,
         };
         if is_outdated {
             // A new segment keeps older programs away from the whole folder, also from its trail.
@@ -132,9 +135,12 @@ impl JournalWriter {
         loop {
             match self.step(clock.monotonic()) {
                 NextWake::Now => {}
-                NextWake::Until(None) => thread::park(),
-                NextWake::Until(Some(due)) => {
-                    thread::park_timeout(due.saturating_sub(clock.monotonic()));
+                NextWake::Until(due) => {
+                    self.free_buffers_if_idle();
+                    match due.into_iter().chain(self.idle_at).min() {
+                        Some(due) => thread::park_timeout(due.saturating_sub(clock.monotonic())),
+                        None => thread::park(),
+                    }
                 }
                 NextWake::Never => return,
             }
@@ -358,8 +364,17 @@ impl JournalWriter {
         self.not_written((requests, settles, error));
     }
 
+    fn free_buffers_if_idle(&mut self) {
+        if self.idle_at.take_if(|at| *at <= self.now).is_some() {
+            self.buffers.clear();
+            self.fetcher.clear_read_ahead();
+            self.shared.on_idle.get().inspect(|on_idle| on_idle());
+        }
+    }
+
     /// Keeps a buffer for later batches.
     pub(crate) fn recycle_buffer(&mut self, buffer: Vec<u8>) {
+        self.idle_at = Some(self.now + IDLE_AFTER);
         if buffer.capacity() <= MAX_POOLED_BUFFER && self.buffers.len() < 3 {
             self.buffers.push(buffer);
         }

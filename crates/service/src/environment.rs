@@ -25,6 +25,9 @@ pub struct Environment {
     /// The runtime for HTTP requests, so that they do not delay messages. The default is the
     /// runtime that starts the service.
     pub listeners: Option<Handle>,
+    /// Called on a thread of the store that has become idle, so that the allocator can return the
+    /// free memory of that thread.
+    pub on_idle: Option<fn()>,
     /// Whether commands on this machine can reach the bridge at a socket in its data folder.
     pub has_socket: bool,
     /// The log of the program, for the operator's page.

@@ -62,6 +62,8 @@ pub struct StoreContext<'a> {
     pub config: &'a Config,
     /// The clock of the service.
     pub clock: &'a Arc<dyn Clock>,
+    /// A store with threads of its own calls this on each one that has become idle.
+    pub on_idle: Option<fn()>,
     /// Begins to ask for the lease of the exclusive sessions, and returns its permit, or `None` if
     /// the configuration has no lease. Otherwise the service asks only when the store is open, so
     /// that a replica that still reads its journal does not become the active one.

@@ -252,10 +252,9 @@ routes:
     }
 }
 
-/// The book lists this under "Known failures". When it is corrected, less than a third remains.
 #[tokio::test]
 #[ignore = "long suite: it measures memory"]
-async fn known_failure_a_part_of_the_memory_of_a_backlog_is_not_returned() {
+async fn an_idle_bridge_returns_the_memory_of_a_backlog() {
     let mut gateway = Gateway::start(GatewayOptions::default()).await;
     let pid = gateway.bridge.pid();
     let in_use = || {
@@ -271,10 +270,10 @@ async fn known_failure_a_part_of_the_memory_of_a_backlog_is_not_returned() {
     let collector = gateway.destination_returns().await;
     collector.until(400, timeout()).await;
     let burst = gateway.peak.lock().unwrap().anonymous - before;
-    // In this time, each thread of tokio has let the allocator return its free memory.
-    tokio::time::sleep(Duration::from_secs(15)).await;
-    let kept = in_use().saturating_sub(before);
-    assert!(kept >= burst / 3, "only {kept} of {burst} KiB remain");
+    wait_for("less than a third remains", timeout(), async || {
+        (in_use().saturating_sub(before) < burst / 3).then_some(())
+    })
+    .await;
 }
 
 #[tokio::test]

@@ -81,6 +81,7 @@ impl Service {
             let context = StoreContext {
                 config: &config,
                 clock: &time.clock,
+                on_idle: environment.on_idle,
                 lease: &|| Some(lease.as_ref()?.start()),
             };
             let storage = environment.registry.store(&config)?.open(&context).await?;

@@ -64,7 +64,7 @@ impl StoreProvider for JournalProvider {
         &'a self,
         context: &'a StoreContext<'a>,
     ) -> BoxFuture<'a, Result<Arc<dyn OpenStore>, ServiceError>> {
-        let config = context.config.clone();
+        let (config, on_idle) = (context.config.clone(), context.on_idle);
         let open = move || {
             let (folder, options) = (config.data_dir.clone(), journal_options(&config));
             let syncs = sync_durations().map_err(RuntimeStartError::from)?;
@@ -77,6 +77,9 @@ impl StoreProvider for JournalProvider {
                     let disk = DiskBudget::polled(&config, Some(users.clone()));
                     // A burst can use up the margin before the next measurement.
                     journal.wake_when_full(disk.waker());
+                    if let Some(on_idle) = on_idle {
+                        journal.call_when_idle(on_idle);
+                    }
                     Ok(Arc::new(JournalStorage {
                         journal,
                         recovery,

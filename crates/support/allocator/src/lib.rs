@@ -36,11 +36,14 @@ pub fn release_free_memory_early() {
 /// after a burst would keep the memory of that burst.
 pub fn release_free_memory() {
     thread_local! {
-        static LATEST: Cell<Instant> = Cell::new(Instant::now());
+        static LATEST: Cell<Option<Instant>> = const { Cell::new(None) };
     }
-    if LATEST.get().elapsed() >= COLLECT_INTERVAL {
+    if LATEST
+        .get()
+        .is_none_or(|at| at.elapsed() >= COLLECT_INTERVAL)
+    {
         mi_collect(true);
-        LATEST.set(Instant::now());
+        LATEST.set(Some(Instant::now()));
     }
 }
 

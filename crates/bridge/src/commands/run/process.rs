@@ -30,6 +30,7 @@ pub(crate) fn run(config: Config, mut environment: Environment) -> anyhow::Resul
     // HTTP requests have their own thread, so that a search through a million dead letters does not
     // delay messages.
     let listeners = threads("listeners", 1)?;
+    environment.on_idle = Some(bridge_allocator::release_free_memory);
     environment.listeners = Some(listeners.handle().clone());
     #[cfg(feature = "otlp")]
     {
