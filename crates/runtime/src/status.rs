@@ -393,7 +393,7 @@ impl StatusReader {
                 open: lane.open,
                 held_dead_letters: lane.held_dead_letters,
                 paused: lane.paused.is_some(),
-                last_received: lane.activity.last_arrival,
+                last_received: lane.activity.last_received,
                 steps: lane.steps.clone(),
             });
         }

@@ -190,6 +190,19 @@ async fn an_outage_of_the_source_is_no_silence_even_if_the_connection_looks_aliv
 }
 
 #[tokio::test]
+async fn the_result_of_a_timer_does_not_count_as_a_received_message() {
+    let line = Line::start(|config| config.route("steps: [alarm: { silent_after: 1s }]")).await;
+    let mut receiver = line.subscriber().await;
+    line.publish([reading(0, 1)]).await;
+    let alarm = next(&mut receiver).await;
+    let status = output(&line.installation, "status --json").await;
+    let status: Value = serde_json::from_str(&status).unwrap();
+    let [received, raised] = [&status["routes"][0]["last_received"], &alarm["time"]]
+        .map(|time| time.as_str().unwrap().parse::<jiff::Timestamp>().unwrap());
+    assert!(received < raised, "{received} is not before {raised}");
+}
+
+#[tokio::test]
 async fn i21_a_result_on_which_a_step_fails_is_the_dead_letter_and_its_redrive_counts_nothing_twice()
  {
     let line =

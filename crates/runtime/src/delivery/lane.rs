@@ -221,7 +221,7 @@ impl Lane {
         token: SettlementToken,
         usage: UsageFn<'_>,
     ) -> (EntryHandle, bool) {
-        self.reporter.arrived(&self.time, message.message.size());
+        self.reporter.arrived(&self.time, message);
         self.reporter.steps_succeeded();
         let number = self.entries.next_number();
         if token.source_waits() {
@@ -260,7 +260,7 @@ impl Lane {
         reason: Reason,
         why: String,
     ) {
-        self.reporter.arrived(&self.time, message.message.size());
+        self.reporter.arrived(&self.time, message);
         token.release_window();
         let number = self.entries.next_number();
         let mut entry = self.new_entry(message.clone(), StorageState::Memory(number));

@@ -70,7 +70,7 @@ impl BindingTrend {
             .update(lane.has_waiting && may_send, activity.verdicts, now);
         self.storing
             .update(lane.awaits_store, activity.store_answers, now);
-        (self.receiving).update(reads, activity.arrivals + activity.filtered, now);
+        self.receiving.update(reads, activity.received, now);
         self.note_length(queue, now);
     }
 

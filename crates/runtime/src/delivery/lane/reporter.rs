@@ -68,12 +68,13 @@ impl LanePhase {
 /// What has happened in a lane since the start, as far as the conditions need to know it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct LaneActivity {
-    /// How many messages have come from the source, and when the latest one did.
+    /// How many messages have reached the lane, from the source or as results of steps.
     pub(crate) arrivals: u64,
     pub(crate) arrived_bytes: u64,
-    pub(crate) last_arrival: Option<Timestamp>,
-    /// How many messages the steps have dropped before they reached the lane.
-    pub(crate) filtered: u64,
+    /// How many messages have come from the source, and when the latest one did. This includes those
+    /// that the steps have dropped or merged.
+    pub(crate) received: u64,
+    pub(crate) last_received: Option<Timestamp>,
     /// How many messages were delivered, deferred or given up.
     pub(crate) verdicts: u64,
     /// How many messages the destination has acknowledged.
@@ -180,11 +181,19 @@ impl Reporter {
 
     // === messages ===
 
-    pub(super) fn arrived(&mut self, time: &AgeTracker, bytes: u64) {
+    pub(super) fn arrived(&mut self, time: &AgeTracker, stored: &StoredMessage) {
         self.config.metrics.received.inc();
         self.activity.arrivals += 1;
-        self.activity.arrived_bytes += bytes;
-        self.activity.last_arrival = Some(time.now().wall);
+        self.activity.arrived_bytes += stored.message.size();
+        self.note_received(stored, time);
+    }
+
+    /// A result of a step does not count, because a timer also emits results while the source is silent.
+    fn note_received(&mut self, stored: &StoredMessage, time: &AgeTracker) {
+        if stored.emitted_by().is_none() {
+            self.activity.received += 1;
+            self.activity.last_received = Some(time.now().wall);
+        }
     }
 
     /// No step has failed on the message that has arrived.
@@ -283,7 +292,7 @@ impl Reporter {
         new_id: &dyn Fn() -> MessageId,
         time: &AgeTracker,
     ) {
-        self.passed_steps(run, time);
+        self.passed_steps(original, run, time);
         self.step_drops(original, run, run.payloads.is_empty(), new_id, time);
     }
 
@@ -309,13 +318,12 @@ impl Reporter {
         }
     }
 
-    /// A message from the source has been through the steps.
-    fn passed_steps(&mut self, run: &StepRun, time: &AgeTracker) {
+    /// A message has been through the steps.
+    fn passed_steps(&mut self, original: &StoredMessage, run: &StepRun, time: &AgeTracker) {
         if run.payloads.is_empty() && run.failure.is_none() {
             // The steps have filtered the message out. It still shows that the route receives
             // messages and that its steps work.
-            self.activity.filtered += 1;
-            self.activity.last_arrival = Some(time.now().wall);
+            self.note_received(original, time);
             self.steps_succeeded();
         }
     }
