@@ -203,6 +203,26 @@ async fn the_result_of_a_timer_does_not_count_as_a_received_message() {
 }
 
 #[tokio::test]
+async fn i21_a_redriven_reading_that_would_raise_an_alarm_stays_a_dead_letter() {
+    let steps = "steps: [alarm: { raise: '(.wrong | tonumber) > 80' }]";
+    let line = Line::start(|config| config.route(steps)).await;
+    line.publish([reading(0, 20), reading(1, 99)]).await;
+    until(&line.bridge, "both have failed", |it| it.dead_letters == 2).await;
+    let place = &line.installation;
+    place.edit(|text| text.replace(".wrong", ".v"));
+    output(place, "reload").await;
+    output(place, "dead-letters redrive --all --yes").await;
+    until(&line.bridge, "the hot one is given up again", |it| {
+        it.dead_letters == 1 && it.is_drained()
+    })
+    .await;
+    assert_says(
+        &output(place, "dead-letters list --json").await,
+        &["cannot change an alarm"],
+    );
+}
+
+#[tokio::test]
 async fn i21_a_result_on_which_a_step_fails_is_the_dead_letter_and_its_redrive_counts_nothing_twice()
  {
     let line =

@@ -229,6 +229,16 @@ impl Step for Alarm {
         state: &mut dyn StepState,
     ) -> Result<StepOutput, StepError> {
         if input.arrival == StepArrivalKind::Redriven {
+            // A redrive may affect only one binding, but several bindings may share this alarm. So it
+            // changes nothing, and a reading that would raise the alarm stays a dead letter.
+            if let Some(raise) = &self.raise
+                && guard::run(input, || raise.holds(input))?
+            {
+                return Err(StepError::new(
+                    "this reading meets `raise`, but a redriven or injected reading cannot change an alarm; \
+                     publish it at the source, or use `mqtt-bridge resend` if the archive has it",
+                ));
+            }
             return Ok(StepOutput::Drop);
         }
         let (key, state) = (self.key.json(input)?, state.durable()?);
