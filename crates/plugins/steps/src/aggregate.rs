@@ -306,8 +306,10 @@ impl Step for Aggregate {
             Err(AddError::Late) => return Err(self.too_late(time, &series)),
             Err(error) => return Err(StepError::new(error)),
         };
-        let is_due = |window: &TimeWindow| window.was_sent() || window.end <= time;
-        series.send(&key, self, state, is_due)?;
+        // A late reading of a counter takes a part of the increase from the next window. If that one is
+        // corrected, the window of the reading has to be sent too, or the total would be too low.
+        let until = series.corrected_until().map_or(time, |end| end.max(time));
+        series.send(&key, self, state, |window| window.end <= until)?;
         // Limit the time to the arrival. Otherwise one reading from a clock that is ahead would
         // make correct readings count as late.
         let newest = within.min(input.received.into());

@@ -127,6 +127,19 @@ fn i38_a_clock_that_is_wrong_for_one_reading_does_not_reset_a_counter() {
 }
 
 #[test]
+fn i38_a_window_that_a_late_reading_opens_is_sent_before_the_correction_of_the_next_one() {
+    let steps = "aggregate: { every: 1m, value: '.[1]', kind: counter, lateness: 10m }, transform: .increase";
+    let readings = [
+        (220, "100"),
+        (210, "101"),
+        (90, "111"),
+        (30, "113"),
+        (150, "104"),
+    ];
+    of_readings(steps, &readings, &["1", "10", "3", "7", "2"]);
+}
+
+#[test]
 fn i38_a_negative_counter_that_falls_was_not_reset() {
     let steps =
         "aggregate: { every: 1h, value: '.[1]', kind: counter }, transform: '[.increase, .resets]'";

@@ -59,6 +59,15 @@ impl Series {
         self.windows.iter().any(TimeWindow::is_unsent)
     }
 
+    /// The end of the latest window that has changed after its result was sent.
+    pub(super) fn corrected_until(&self) -> Option<EventTime> {
+        let window = self
+            .windows
+            .iter()
+            .rfind(|it| it.was_sent() && it.is_unsent());
+        window.map(|it| it.end)
+    }
+
     /// The index of the window with `time`. If there is none, this opens the part of `bounds` that no other
     /// window has: those may be from other settings.
     pub(super) fn window_at(
