@@ -57,7 +57,10 @@ pub(crate) fn budgets(budgets: &BudgetsView, rate: &str) -> String {
     let disk = budgets.disk_bytes.zip(budgets.disk_used_bytes);
     let disk = disk.map(|(all, used)| format!("disk {} ({} used)", size(all), size(used)));
     let outage = budgets.covered_outage_seconds.map(Duration::from_secs);
-    let outage = outage.map(|it| format!("enough for an outage of {} at {rate}", age(it)));
+    let outage = outage.map(|it| match it.as_secs() / 86_400 {
+        366.. => format!("enough for an outage of over a year at {rate}"),
+        _ => format!("enough for an outage of {} at {rate}", age(it)),
+    });
     let parts: Vec<_> = [memory, disk, outage].into_iter().flatten().collect();
     format!("budgets: {}", parts.join(", "))
 }

@@ -276,7 +276,7 @@ impl fmt::Display for MessageLocation {
                 MessageOutcome::Merged(result) => {
                     write!(
                         f,
-                        "merged {ended} into a result, which is sent when it is complete: {result}"
+                        "merged {ended} into a result, which has its own id: {result}"
                     )
                 }
                 MessageOutcome::Dropped(policy) => write!(f, "dropped {ended}: {}", policy.why()),

@@ -536,7 +536,7 @@ pub(crate) fn retired_source(name: &Name, remaining: Option<&str>, is_standby: b
         .because(remaining),
         None => removable(
             format!(
-                "source {name} is drained: its retired routes and `moved_from: {name}` no longer need it"
+                "source {name} is drained, so you can delete its retired routes and `moved_from: {name}`"
             ),
             is_standby,
         ),

@@ -41,6 +41,7 @@ async fn i24_a_message_is_delivered_or_deleted_while_its_queue_drains_and_never_
     wait_until("the first are sent", || fixture.sink().offered() > 0).await;
     let job = ended(&fixture, &delete(&fixture, "erase").unwrap()).await;
     assert_eq!((&job.state, job.failed.len()), (&JobState::Done, 0));
+    assert_eq!(job.looked_at, job.among, "the progress ends at 100 %");
     fixture.waits(0, (0, 0, 0)).await;
     let accepted = fixture.sink().accepted().into_iter();
     let (kept, too_late): (Vec<_>, Vec<_>) = accepted.partition(|it| it.is_multiple_of(2));

@@ -93,6 +93,8 @@ impl DeleteWorker {
                     *counts.of(view) += page.entries.len() as u64;
                 }
             }
+            // The selection may have ruled out entries without reading them.
+            self.change(|job| job.among = job.looked_at);
         }
         let named = BTreeSet::from_iter(&self.selection.filter.entries).len() as u64;
         let why = "a named entry is gone, or does not match the rest of the selection";
