@@ -7,7 +7,7 @@ use std::num::{NonZeroU16, NonZeroU32, NonZeroU64};
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{BoxFuture, QoS, Topic};
+use bridge_core::{BoxFuture, OrderBy, QoS, Topic};
 use bridge_runtime::{BindingSpec, ConditionType, DeliveryMode};
 use bridge_testkit::{
     Behaviour, MemoryStream, Proxy, PublishReply, RawConnAck, RawPacket, RawProperty,
@@ -48,6 +48,15 @@ impl LongLine {
         session: impl FnOnce(&mut SessionConfig),
         binding: fn(&mut BindingSpec),
     ) -> Self {
+        Self::with_bindings(1, broker, session, binding).await
+    }
+
+    async fn with_bindings(
+        count: usize,
+        broker: ScriptedBroker,
+        session: impl FnOnce(&mut SessionConfig),
+        binding: fn(&mut BindingSpec),
+    ) -> Self {
         let mut line = Proxy::start(broker.port()).await;
         line.delay(Duration::from_millis(50));
         line.refuse().await;
@@ -66,9 +75,10 @@ impl LongLine {
         let writer = (config.start_writer(&usage, Arc::new(TokioClock::new()), None)).unwrap();
         let setup = Setup::new(DeliveryMode::StoreAndForward).adjust(move |spec| {
             (spec.max_in_flight, spec.qos) = (NonZeroU16::MAX, Some(QoS::AtLeastOnce));
+            spec.sink = name("b0");
             binding(spec);
         });
-        let fixture = setup.sink(writer.clone()).start();
+        let fixture = setup.bindings(count).sink(writer.clone()).start();
         Self {
             broker,
             line,
@@ -326,6 +336,25 @@ async fn the_status_names_the_window_or_the_rate_that_limits_a_backlog() {
         let cause = world.limit(2_500).await;
         assert!(cause.contains(expected), "{expected}: {cause}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn bindings_that_wait_behind_each_other_name_the_window_of_their_session() {
+    let binding = |it: &mut BindingSpec| it.max_in_flight = NonZeroU16::new(15).unwrap();
+    let world = LongLine::with_bindings(3, accepting(), |_| {}, binding).await;
+    let cause = world.limit(1_000).await;
+    assert!(cause.contains("Receive Maximum"), "{cause}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_status_names_the_window_of_a_binding_that_is_ordered_by_key_as_for_http() {
+    let binding = |it: &mut BindingSpec| {
+        it.envelope.order_by = Some(OrderBy::Topic);
+        it.max_in_flight = NonZeroU16::new(5).unwrap();
+    };
+    let world = LongLine::start(accepting(), |_| {}, binding).await;
+    let cause = world.limit(1_000).await;
+    assert!(cause.contains("raise its `max_in_flight`"), "{cause}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -76,3 +76,22 @@ impl BufferLevel {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_messages_that_were_sent_make_a_buffer_larger() {
+        let now = Duration::from_secs(7);
+        for sent_at in [None, Some(now)] {
+            let mut levels = BufferLevels::new(2);
+            for _ in 0..10 {
+                levels.added(0);
+                levels.removed(0, sent_at);
+            }
+            levels.added(1);
+            assert_eq!(levels.has_room(1, now), sent_at.is_some());
+        }
+    }
+}
