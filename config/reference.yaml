@@ -304,7 +304,7 @@ sessions:
     #   strip       it is sent without the retain flag, and counted
     on_retain_unavailable: refuse
 
-    # Whether the bridge sends all retained values again when this destination seems to have lost them. Set false for
+    # Whether the bridge sends all retained messages again when this destination seems to have lost them. Set false for
     # a broker that keeps no session for a client that only publishes, such as RabbitMQ or ActiveMQ.
     restore_retained: true
 
@@ -420,7 +420,7 @@ routes:
       # routes. Routes in opposite directions get this option without the field. It needs one connection, no shared
       # subscription, on MQTT 3.1.1 the bridge bit, and all routes with these topics have to set it.
       no_local: false
-      # After a subscription, the broker sends all retained values that match. `forward` sends them on like other messages.
+      # After a subscription, the broker sends all retained messages that match. `forward` sends them on like other messages.
       # `skip` leaves them out, for a destination that takes each message for an event. Retained messages that are published
       # later cross in both cases. `always` is like `forward`, and asks for the values with each connection: a broker does not
       # keep messages of QoS 0 for the bridge, so their values may have changed.

@@ -146,7 +146,7 @@ paths:
         the oldest first.
       description: |-
         The job takes only messages that the route takes, and reaches no other binding. It replaces no
-        newer retained value, and continues after a restart; then a few messages may come twice. It is refused with
+        newer retained message, and continues after a restart; then a few messages may come twice. It is refused with
         409 while the configuration file differs from what runs.
       operationId: resend
       parameters:
@@ -1582,7 +1582,7 @@ paths:
       tags:
       - delivery
       summary: >-
-        Fetch the retained values of a route from its source again, and send them to
+        Fetch the retained messages of a route from its source again, and send them to
         its bindings.
       description: |-
         The call waits up to 20 s until the values have arrived at the bridge; it does not wait for their
@@ -3973,7 +3973,7 @@ components:
           description: When it was received.
         replay:
           type: boolean
-          description: Whether it is a retained value that the source has sent for a subscription.
+          description: Whether it is a retained message that the source has sent for a subscription.
         retain:
           type: boolean
           description: The retain flag.
@@ -4623,7 +4623,7 @@ components:
       additionalProperties: false
     ResyncResponse:
       type: object
-      description: The result of a request to fetch the retained values of a route again.
+      description: The result of a request to fetch the retained messages of a route again.
       required:
       - route
       - summary
@@ -4634,7 +4634,7 @@ components:
         summary:
           type: string
           description: The result in one sentence.
-          example: the source has sent 200 retained values for route telemetry
+          example: the source has sent 200 retained messages for route telemetry
         values:
           type:
           - integer

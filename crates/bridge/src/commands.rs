@@ -86,7 +86,7 @@ enum Command {
     /// Write a configuration that replaces the bridges of a mosquitto.conf
     #[command(after_help = format!("{}\n\n{}", help::IMPORT, import::EXIT_HELP))]
     Import(import::MosquittoImportArgs),
-    /// Before a switch from Mosquitto's bridge: record the retained values of two-way routes until
+    /// Before a switch from Mosquitto's bridge: record the retained messages of two-way routes until
     /// Mosquitto restarts, so that the first start reverts none
     RecordValues(ConfigArgs),
     /// Check a configuration file, and show all errors at once
@@ -145,7 +145,7 @@ enum Command {
     /// Let a replica leave its $share group, and wait until it can be removed
     #[command(after_help = format!("{}\n\n{}", leave::HELP, exit::HELP))]
     Leave(leave::LeaveArgs),
-    /// Fetch the retained values of a route from its source again, and send them to its bindings
+    /// Fetch the retained messages of a route from its source again, and send them to its bindings
     #[command(after_help = exit::HELP)]
     Resync(resync::ResyncArgs),
     /// Send a test message to a route of a running bridge

@@ -133,8 +133,8 @@ pub enum ControlError {
     /// Another replica serves the route.
     #[error("this replica is on standby for the route; send the request to the active one")]
     OnStandby,
-    /// The source of the route has not sent all its retained values.
-    #[error("cannot fetch the retained values of the route: {0}")]
+    /// The source of the route has not sent all its retained messages.
+    #[error("cannot fetch the retained messages of the route: {0}")]
     NotResynced(RetainedError),
     /// The route does not take messages of this topic.
     #[error("no topic filter of the route matches this topic")]

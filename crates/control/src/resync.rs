@@ -1,4 +1,4 @@
-//! Fetches the retained values of a route again.
+//! Fetches the retained messages of a route again.
 
 use bridge_core::Name;
 use bridge_runtime::operator;
@@ -6,7 +6,7 @@ use bridge_runtime::operator;
 use crate::{Control, ControlError};
 
 impl Control {
-    /// Asks the source of a route for its retained values, and gives them to the bindings of this
+    /// Asks the source of a route for its retained messages, and gives them to the bindings of this
     /// route, also if it skips other replays. Returns how many values have arrived.
     ///
     /// A fetch that has begun is finished, also when the future is dropped.

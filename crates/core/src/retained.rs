@@ -32,11 +32,11 @@ pub struct RetainedRequest {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum RetainedError {
     /// The protocol of the source has no retained messages.
-    #[error("its source is not an MQTT broker, and so has no retained values")]
+    #[error("its source is not an MQTT broker, and so has no retained messages")]
     Unsupported,
     /// MQTT 5 §4.8.2.
     #[error(
-        "it has only shared subscriptions (`$share`), for which a broker sends no retained values"
+        "it has only shared subscriptions (`$share`), for which a broker sends no retained messages"
     )]
     Shared,
     /// There is no connection, or it does not have its subscriptions yet.
@@ -51,7 +51,7 @@ pub enum RetainedError {
     /// The retained messages have arrived, but without the mark of a [`RetainedReplay`].
     #[error(
         "its source has sent {values} values that look like live messages, so steps that drop \
-         repeats have dropped them; use `protocol: 5` and allow the filters that fetch values, or \
+         repeats have dropped them; use `protocol: 5` and allow the filters that fetch retained messages, or \
          restart the bridge, which clears the state of the steps, and try again"
     )]
     Unrecognised {
@@ -62,7 +62,7 @@ pub enum RetainedError {
     #[error(
         "only {values} values arrived, and the bridge or the broker had no room for the others; \
          wait until the bindings have caught up, or raise the broker's queue limit (in Mosquitto: \
-         max_queued_messages) above the number of retained values, and try again"
+         max_queued_messages) above the number of retained messages, and try again"
     )]
     Incomplete {
         /// How many retained messages arrived.

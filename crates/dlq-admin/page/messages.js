@@ -123,7 +123,7 @@ export function messages(hash) {
 
   function originalRow(original) {
     return h('tr', { class: 'original' }, h('th', { scope: 'rowgroup', colspan: COLUMNS.length },
-      h('span', { class: 'sub' }, `Received on ${visible(original.topic)} at ${local(original.received)} · ${bytes(fromBase64(original.payload).length)}${original.replay ? ' · a retained value, for a subscription' : ''}`),
+      h('span', { class: 'sub' }, `Received on ${visible(original.topic)} at ${local(original.received)} · ${bytes(fromBase64(original.payload).length)}${original.replay ? ' · a retained message, for a subscription' : ''}`),
       payload(original)));
   }
 

@@ -104,7 +104,7 @@ export function askResend(bindings, request, { why = '', instead } = {}) {
 
   const ofLetters = request.dead_letters || request.dead_letter_ids || request.filter?.state === 'dead_letter';
   dialog.append(h('form', { method: 'dialog', submit }, h('h2', { id: 'ask-title' }, 'Resend from the archive?'),
-    h('p', {}, `${why} The originals go through the present steps, and only to this binding. A newer retained value is not replaced.`),
+    h('p', {}, `${why} The originals go through the present steps, and only to this binding. A newer retained message is not replaced.`),
     which(request), ofLetters && h('p', { class: 'notice warn' }, SPLIT),
     field('Binding', binding), field('Messages per second', rate), said, other,
     h('div', { class: 'buttons' }, h('button', { type: 'button', click: close }, 'Close'), again, send)));

@@ -206,7 +206,7 @@ pub fn reconnect(session: &Name) -> Call<ReconnectResponse> {
     Call::post(format!("sessions/{session}/reconnect"), json!({}))
 }
 
-/// Fetches the retained values of a route again.
+/// Fetches the retained messages of a route again.
 pub fn resync(route: &Name) -> Call<ResyncResponse> {
     Call::post(format!("routes/{route}/resync"), json!({})).taking(ResyncResponse::WAIT)
 }

@@ -78,7 +78,11 @@ impl ProblemKind {
             Self::LeaveRefused => (409, "leave-refused", "The replica cannot leave"),
             Self::RestartNeeded => (409, "restart-needed", "The bridge needs a restart"),
             Self::ClientIdInUse => (409, "client-id-in-use", "Another client uses the client id"),
-            Self::NotResynced => (409, "not-resynced", "The retained values were not fetched"),
+            Self::NotResynced => (
+                409,
+                "not-resynced",
+                "The retained messages were not fetched",
+            ),
             Self::NotResent => (409, "not-resent", "Nothing can be resent here"),
             Self::TooLarge => (413, "too-large", "The body is too large"),
             Self::NotJson => (415, "not-json", "The body has the wrong media type"),

@@ -279,7 +279,7 @@ fn skips_replays(route: &RouteSpec) -> bool {
     route.retained_replays == ReplayPolicy::Skip
 }
 
-/// Which of the routes that a subscription feeds skip its retained values, if any.
+/// Which of the routes that a subscription feeds skip its retained messages, if any.
 fn skipped_by(fed: &[&RouteSpec]) -> Option<SkippedBy> {
     match fed.iter().filter(|route| skips_replays(route)).count() {
         0 => None,

@@ -13,9 +13,9 @@ pub struct DesiredSubscriptions {
     /// For each filter, the receivers of its messages, one line each. If a receiver is new, the
     /// reader subscribes again, so that the broker sends the retained messages once more.
     pub audiences: BTreeMap<String, String>,
-    /// The filters with routes that skip the retained values that a subscription causes.
+    /// The filters with routes that skip the retained messages that a subscription causes.
     pub skipped: BTreeMap<TopicFilter, SkippedBy>,
-    /// The filters whose retained values are requested with each connection.
+    /// The filters whose retained messages are requested with each connection.
     pub always_replayed: BTreeSet<TopicFilter>,
     /// The filters of two-way routes whose order this broker decides. They have no No Local: the
     /// session recognises its own messages.
@@ -32,7 +32,7 @@ pub struct DesiredSubscriptions {
     pub disconnects: bool,
 }
 
-/// Which of the routes behind a filter skip the retained values that a subscription causes.
+/// Which of the routes behind a filter skip the retained messages that a subscription causes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum SkippedBy {
     /// No route.
@@ -54,7 +54,7 @@ impl From<Vec<Subscription>> for DesiredSubscriptions {
 }
 
 impl DesiredSubscriptions {
-    /// The audience of a filter whose retained values no binding gets. An empty text would stand for
+    /// The audience of a filter whose retained messages no binding gets. An empty text would stand for
     /// an unknown audience.
     pub const NO_AUDIENCE: &str = "nobody";
     /// The beginning of a line of an audience that names a topic filter of a route.
@@ -74,7 +74,7 @@ impl DesiredSubscriptions {
         self.audiences.get(filter).cloned().unwrap_or_default()
     }
 
-    /// Which routes skip the retained values of `filter`.
+    /// Which routes skip the retained messages of `filter`.
     pub fn skipped_by(&self, filter: &TopicFilter) -> SkippedBy {
         self.skipped.get(filter).copied().unwrap_or_default()
     }

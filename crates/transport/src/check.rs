@@ -180,7 +180,7 @@ impl BrokerProbe<'_> {
         client.disconnect().await;
     }
 
-    /// The bridge takes a missing session for a sign that the broker has lost its retained values.
+    /// The bridge takes a missing session for a sign that the broker has lost its retained messages.
     async fn test_publishers_session(&mut self) {
         let roles = self.usage.roles;
         let only_publishes = !roles.source || self.config.second_client_id(roles).is_some();
@@ -200,7 +200,7 @@ impl BrokerProbe<'_> {
 
     fn propose_no_restores(&mut self) {
         let text = "the broker reports no session after a reconnect, so the bridge would send it all \
-                    retained values again each time";
+                    retained messages again each time";
         self.report
             .findings
             .push(note(text, &["restore_retained: false"]));
@@ -247,7 +247,7 @@ impl BrokerProbe<'_> {
         granted
     }
 
-    /// Access rules may allow the filter of a route, and deny the filters that fetch its retained values.
+    /// Access rules may allow the filter of a route, and deny the filters that fetch its retained messages.
     async fn test_fetch(&mut self, granted: &[Subscription]) {
         let can_fetch = self.config.protocol == Protocol::V5
             && self.said.subscription_ids_available

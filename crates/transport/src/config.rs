@@ -83,13 +83,13 @@ pub struct SessionConfig {
     pub qos_unavailable: QosUnavailable,
     /// What happens to a retained message if the broker does not support retained messages.
     pub retain_unavailable: RetainUnavailable,
-    /// Whether all retained values are sent again when the broker seems to have lost them.
+    /// Whether all retained messages are sent again when the broker seems to have lost them.
     pub restore_retained: bool,
     /// The cloud service whose values are already filled into the other fields, if any.
     pub preset: Option<Preset>,
     /// The limits that the broker does not announce.
     pub limits: SessionLimits,
-    /// The file in which a session with two-way routes saves the retained values that have crossed.
+    /// The file in which a session with two-way routes saves the retained messages that have crossed.
     pub values_file: Option<PathBuf>,
     /// The topic on which the session publishes whether it is connected, if any.
     pub status: Option<StatusTopic>,

@@ -219,7 +219,7 @@ impl WriterShared {
         self.order.lock()
     }
 
-    /// The retained values that this connection has published and received.
+    /// The retained messages that this connection has published and received.
     pub(crate) fn retained_echoes(&self) -> MutexGuard<'_, RetainedEchoes> {
         self.retained_echoes.lock()
     }

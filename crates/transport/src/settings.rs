@@ -106,7 +106,7 @@ struct MqttSessionSection {
     /// MQTT 5.
     #[schemars(extend("default" = "refuse"))]
     on_retain_unavailable: RetainUnavailable,
-    /// Whether the bridge sends all retained values again when this destination seems to have lost
+    /// Whether the bridge sends all retained messages again when this destination seems to have lost
     /// them; set `false` for a broker that keeps no session for a client that only publishes.
     #[schemars(extend("default" = true))]
     restore_retained: bool,

@@ -10,7 +10,7 @@ use bridge_service::record_values;
 use crate::args::ConfigArgs;
 use crate::output;
 
-/// Records the retained values until a broker closes its connection.
+/// Records the retained messages until a broker closes its connection.
 pub(super) fn run(args: &ConfigArgs) -> anyhow::Result<ExitCode> {
     let config = args.load()?;
     anyhow::ensure!(

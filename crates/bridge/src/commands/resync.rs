@@ -1,4 +1,4 @@
-//! `mqtt-bridge resync`: fetches the retained values of a route again.
+//! `mqtt-bridge resync`: fetches the retained messages of a route again.
 
 use std::process::ExitCode;
 

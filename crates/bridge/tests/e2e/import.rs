@@ -118,7 +118,7 @@ async fn record(
                 *all.entry(format!("{name} gets {topic}: {text}, with QoS {qos}{flag}"))
                     .or_default() += 1;
             } else if with_retained {
-                // Mosquitto sends all retained values again with each connection.
+                // Mosquitto sends all retained messages again with each connection.
                 all.insert(format!("{name} gets {topic}: {text}"), 1);
             }
         }

@@ -15,7 +15,7 @@ use crate::setup::{BRIDGE, Line, TIMEOUT, publish, subscriber, until};
 /// The topic of a message that marks the end of the retained ones.
 const BEHIND: &str = "behind";
 
-/// The retained values that a late subscriber at the destination gets.
+/// The retained messages that a late subscriber at the destination gets.
 async fn retained_at_the_destination(line: &Line) -> Vec<(String, String)> {
     let mut late = line.subscriber().await;
     // The broker sends the retained messages at once, and then this later message.

@@ -90,7 +90,7 @@ pub(crate) async fn subscriber(port: u16) -> RawClient {
     client
 }
 
-/// The retained values of a Mosquitto below `prefix`, as sorted `name=payload`.
+/// The retained messages of a Mosquitto below `prefix`, as sorted `name=payload`.
 pub(crate) async fn values_below(port: u16, prefix: &str) -> Vec<String> {
     let mut client = RawClient::connect(port, "values").await.unwrap();
     client

@@ -360,7 +360,7 @@ async fn retained_messages_do_not_go_back_after_a_reconnect() {
     }
 }
 
-/// The sessions of these cases get all retained values when the bridge starts.
+/// The sessions of these cases get all retained messages when the bridge starts.
 fn replaying_cases() -> impl Iterator<Item = (String, String)> {
     PROTOCOLS.into_iter().flat_map(|protocol| {
         let always = BOTH.replace("#]", "#], qos: 0, retained_replays: always");

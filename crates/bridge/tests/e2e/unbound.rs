@@ -26,7 +26,7 @@ struct Site {
 
 impl Site {
     /// `all/old` has one dead letter and `waiting` waiting messages, and its broker is stopped. The
-    /// last two messages are the retained values of `t/a` and `t/b`.
+    /// last two messages are the retained messages of `t/a` and `t/b`.
     async fn with_backlog(waiting: u64) -> Self {
         let broker = || Mosquitto::builder().max_queued_messages(100_000).terse();
         let (source, new) = (broker().start().await, broker().start().await);
@@ -103,7 +103,7 @@ impl Site {
         self.bridge.ready().await;
     }
 
-    /// The retained values of `t/a` and `t/b` at the new broker.
+    /// The retained messages of `t/a` and `t/b` at the new broker.
     async fn retained(&self) -> Vec<String> {
         let mut subscriber = subscriber(self.new.port()).await;
         let mut values = Vec::new();

@@ -150,7 +150,7 @@ pub(crate) async fn reconnect(
     }))
 }
 
-/// Fetch the retained values of a route from its source again, and send them to its bindings.
+/// Fetch the retained messages of a route from its source again, and send them to its bindings.
 ///
 /// The call waits up to 20 s until the values have arrived at the bridge; it does not wait for their
 /// delivery. The status is 409 if the route cannot fetch them, or if some of them were dropped.
@@ -184,9 +184,9 @@ pub(crate) async fn resync(
         });
         let values = values.inspect_err(|error| act.ended(error))?;
         let sent = match values {
-            Some(1) => "has sent 1 retained value".to_owned(),
-            Some(values) => format!("has sent {values} retained values"),
-            None => "is still sending the retained values".to_owned(),
+            Some(1) => "has sent 1 retained message".to_owned(),
+            Some(values) => format!("has sent {values} retained messages"),
+            None => "is still sending the retained messages".to_owned(),
         };
         act.ended(format_args!("the source {sent}"));
         Ok(ResyncResponse {

@@ -43,7 +43,7 @@ struct RecordedRequest {
 /// Send messages of the archive to this binding again, through its present steps, the oldest first.
 ///
 /// The job takes only messages that the route takes, and reaches no other binding. It replaces no
-/// newer retained value, and continues after a restart; then a few messages may come twice. It is refused with
+/// newer retained message, and continues after a restart; then a few messages may come twice. It is refused with
 /// 409 while the configuration file differs from what runs.
 #[utoipa::path(
     post, path = "/api/v1/bindings/{route}/{binding}/resend", tag = "jobs", operation_id = "resend",

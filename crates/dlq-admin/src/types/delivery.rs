@@ -31,7 +31,7 @@ pub struct ReconnectResponse {
     pub summary: String,
 }
 
-/// The result of a request to fetch the retained values of a route again.
+/// The result of a request to fetch the retained messages of a route again.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct ResyncResponse {
     /// The name of the route.
@@ -41,7 +41,7 @@ pub struct ResyncResponse {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub values: Option<u64>,
     /// The result in one sentence.
-    #[schema(example = "the source has sent 200 retained values for route telemetry")]
+    #[schema(example = "the source has sent 200 retained messages for route telemetry")]
     pub summary: String,
 }
 

@@ -170,7 +170,7 @@ pub struct OriginalView {
     pub qos: u8,
     /// The retain flag.
     pub retain: bool,
-    /// Whether it is a retained value that the source has sent for a subscription.
+    /// Whether it is a retained message that the source has sent for a subscription.
     pub replay: bool,
     /// The payload in base64.
     pub payload: String,

@@ -382,7 +382,7 @@ pub trait QueueDatabase: Send + Sync + fmt::Debug + fmt::Display {
         limit: u64,
     ) -> BoxFuture<'a, Result<RetainedUpdates, StoreError>>;
 
-    /// When the newest retained value of one topic was received, if there is one.
+    /// When the newest retained message of one topic was received, if there is one.
     fn retained_at<'a>(
         &'a self,
         owner: &'a QueueOwner,

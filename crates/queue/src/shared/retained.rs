@@ -171,8 +171,8 @@ fn log_failure(layout: &FolderLayout, error: &io::Error) {
         event = "retained_times_lost",
         file = %layout.retained().display(),
         %error,
-        "cannot read or write when the retained values were received: after a restart, a redrive \
-         may replace a retained value with an older one"
+        "cannot read or write when the retained messages were received: after a restart, a redrive \
+         may replace a retained message with an older one"
     );
 }
 

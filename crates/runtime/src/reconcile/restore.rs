@@ -99,7 +99,7 @@ impl Restorer {
                         destination = %self.destination,
                         values,
                         "the destination has no session for the bridge or is another broker, so it \
-                         may lack retained values; the bridge sends them again; if this broker keeps its \
+                         may lack retained messages; the bridge sends them again; if this broker keeps its \
                          values, set `restore_retained: false`"
                     );
                     return done;
@@ -112,7 +112,7 @@ impl Restorer {
                         source = %self.source,
                         destination = %self.destination,
                         %error,
-                        "the destination may lack retained values; remove the cause, and run \
+                        "the destination may lack retained messages; remove the cause, and run \
                          `mqtt-bridge resync ROUTE`"
                     );
                     return done;
@@ -187,7 +187,7 @@ impl Restorer {
                         event = "retained_restore_waits",
                         source = %self.source,
                         destination = %self.destination,
-                        "the destination may lack retained values, but its own newer ones may still \
+                        "the destination may lack retained messages, but its own newer ones may still \
                          wait in a backlog; the bridge restores the values when that backlog is sent"
                     );
                 }
@@ -274,7 +274,7 @@ pub(crate) fn unrecognised_replays(topology: &Topology) -> impl Iterator<Item = 
             "route {} cannot skip the replays of source {}",
             route.name, route.source
         );
-        let cause = format!("the retained values of {filter} look like live messages");
+        let cause = format!("the retained messages of {filter} look like live messages");
         let symptom = Symptom::new(ConditionType::ReplaysUnrecognised, summary);
         Some(symptom.because(cause).of_session(&route.source))
     })

@@ -134,7 +134,7 @@ async fn fetch_values(topology: &Topology, is_chosen: impl Fn(&RouteSpec, &Bindi
                         event = "retained_not_restored",
                         route = %route.name,
                         %error,
-                        "cannot fetch the retained values after an old backlog, so the destination may \
+                        "cannot fetch the retained messages after an old backlog, so the destination may \
                          have old ones; run `mqtt-bridge resync ROUTE`"
                     );
                     break;

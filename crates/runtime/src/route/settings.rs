@@ -106,7 +106,7 @@ pub struct SourceSection {
     /// routes in opposite directions get this option without the field; it needs one connection, no
     /// shared subscription, and on MQTT 3.1.1 the bridge bit.
     pub no_local: bool,
-    /// What happens to the retained values that the broker sends because the bridge subscribes; `skip`
+    /// What happens to the retained messages that the broker sends because the bridge subscribes; `skip`
     /// suits a destination that takes each message for an event.
     #[schemars(extend("default" = "forward"))]
     pub retained_replays: ReplayPolicy,

@@ -233,7 +233,7 @@ impl RouteSpec {
     }
 }
 
-/// What a route does with the retained values that its source sends after a subscription.
+/// What a route does with the retained messages that its source sends after a subscription.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ReplayPolicy {

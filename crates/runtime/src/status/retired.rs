@@ -20,7 +20,7 @@ pub(crate) fn check(
     service: &ServiceFacts,
     status: &mut RuntimeStatus,
 ) -> Vec<Symptom> {
-    const FETCHING: &str = "the retained values are being fetched";
+    const FETCHING: &str = "the retained messages are being fetched";
     const NOT_EMPTY: &str =
         "its broker may still have messages, or has not ended a subscription yet";
     let (mut symptoms, standby) = (Vec::new(), &service.standby);

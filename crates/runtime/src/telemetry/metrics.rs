@@ -123,7 +123,7 @@ impl RuntimeMetrics {
             )?,
             source_replays_skipped: counter(
                 "source_replays_skipped_total",
-                "Retained values that the broker sent after a subscription, and that a route skips or no binding needs.",
+                "Retained messages that the broker sent after a subscription, and that a route skips or no binding needs.",
                 &["session"],
             )?,
             source_unsettled_bytes: gauge(

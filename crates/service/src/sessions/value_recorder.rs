@@ -1,4 +1,4 @@
-//! Records the retained values of two-way routes while another bridge keeps the brokers equal.
+//! Records the retained messages of two-way routes while another bridge keeps the brokers equal.
 //!
 //! The first start then knows at which broker a value has changed since, as after a restart (decision 55).
 

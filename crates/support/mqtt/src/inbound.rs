@@ -27,7 +27,7 @@
 //!
 //! A message that is not recognised is handed out again. Then all later retained messages of its
 //! topic must be handed out again too: otherwise the destination would keep the older message as
-//! the retained value of the topic.
+//! the retained message of the topic.
 
 use std::collections::{HashSet, VecDeque};
 

@@ -556,7 +556,7 @@ impl Draw {
             publish.qos = if self.one_in(4) { 2 } else { 1 };
             publish.retain = retains && self.one_in(3);
             if publish.retain && self.one_in(10) {
-                // The message clears the retained value of its topic.
+                // The message clears the retained message of its topic.
                 publish.payload = Bytes::new();
             }
             if self.one_in(20) {

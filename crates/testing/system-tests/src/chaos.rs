@@ -3,7 +3,7 @@
 //! A [`ChaosPlan`] names a [`Profile`] and its faults. [`run`] starts real servers and the executable,
 //! publishes numbered messages, causes the faults, and records a history. The judge reads only this
 //! history: what publishers had acknowledged, what has passed the line from the source, what receivers
-//! got, the final retained values, and what the bridge has told its operator.
+//! got, the final retained messages, and what the bridge has told its operator.
 
 mod anomaly;
 mod history;

@@ -24,7 +24,7 @@
 //! |---|---|---|
 //! | [`ScriptedBroker`] | test one session, or the executable, against exact packets. With [`ScriptedBroker::in_memory`] the test runs in simulated time | it forwards nothing and keeps no session, so it can break every rule |
 //! | [`MemoryBroker`](memory_broker::MemoryBroker) | test the runtime with a source that counts attempts and has its own dead letters (I19) | it speaks no MQTT: it implements `Source` and `Sink` |
-//! | that of `bridge-simulation` | run the whole bridge under faults | it forwards, keeps sessions and retained values, and records each message for the judges |
+//! | that of `bridge-simulation` | run the whole bridge under faults | it forwards, keeps sessions and retained messages, and records each message for the judges |
 //! | that of `bridge-demo` | show the bridge | it is shipped, and this crate is not |
 //! | those of `bridge-harness`, in `bench/minimal.rs` | measure the bridge | they make and check messages in threads of their own, at nearly no cost |
 //!

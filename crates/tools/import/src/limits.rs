@@ -51,7 +51,7 @@ pub(crate) fn note(
         ),
         (
             outgoing > 0,
-            "a reconnect does not send all retained values out again, unless the remote broker has lost the \
+            "a reconnect does not send all retained messages out again, unless the remote broker has lost the \
              session; if a value was changed or deleted there, run `mqtt-bridge resync`",
         ),
         (

@@ -219,7 +219,7 @@ fn note_sys_topics(route: &ImportedRoute<'_>, notes: &mut ImportNotes) {
 }
 
 impl ImportedRoute<'_> {
-    /// Whether the route asks for the retained values with each connection, as Mosquitto does. After a
+    /// Whether the route asks for the retained messages with each connection, as Mosquitto does. After a
     /// kill, the old value of one broker could then replace the new value of the other. With QoS 0 that
     /// is the smaller risk: else no value of an outage would ever cross.
     const fn always_replays(&self) -> bool {
@@ -230,15 +230,15 @@ impl ImportedRoute<'_> {
     pub(crate) fn note_limits(&self, notes: &mut ImportNotes) {
         for (filter, Directive { line, .. }) in self.filters.iter().zip(&self.lines) {
             if self.is_two_way {
-                let text = "on a two-way route, the older retained value can come back if a topic changes just before \
+                let text = "on a two-way route, the older retained message can come back if a topic changes just before \
                             a crash of the bridge, and again before its start; after a crash, publish such values again";
                 notes.limit(line, text);
-                let text = "on a two-way route, the retained values that the bridge sends again to a broker without its session \
+                let text = "on a two-way route, the retained messages that the bridge sends again to a broker without its session \
                             can replace one that is published there at the same time; to prevent that, set `restore_retained: false`";
                 notes.limit(line, text);
             }
             if !self.always_replays() {
-                let text = "on a two-way route, a retained value that is published with QoS 0 while the bridge is \
+                let text = "on a two-way route, a retained message that is published with QoS 0 while the bridge is \
                             not connected to its broker may not cross; publish it with QoS 1, or set \
                             `from.retained_replays: always`";
                 notes.limit(line, text);

@@ -52,7 +52,7 @@ pub enum ReceiveKind {
     Redelivered,
     /// Its source cannot tell whether it has delivered it before.
     Unmarked,
-    /// It is a retained value that a subscription has caused.
+    /// It is a retained message that a subscription has caused.
     Replay,
     /// It was in a bundle.
     Unpacked,
@@ -65,7 +65,7 @@ pub struct ArchivedMessage {
     pub id: MessageId,
     /// The id of the session that received it.
     pub session: Name,
-    /// When it was received. Of two retained values of a topic, the newer one has the later time.
+    /// When it was received. Of two retained messages of a topic, the newer one has the later time.
     pub received: Timestamp,
     /// How it came.
     pub kind: ReceiveKind,

@@ -118,7 +118,7 @@ pub(super) fn granted_qos(filter: &TopicFilter, granted: QoS) -> ProbeFinding {
     }
 }
 
-/// The broker grants `live`, but not the filter `fetch` for its retained values.
+/// The broker grants `live`, but not the filter `fetch` for its retained messages.
 pub(super) fn denied_fetch(
     live: &TopicFilter,
     fetch: &TopicFilter,
@@ -126,7 +126,7 @@ pub(super) fn denied_fetch(
     skipped: Option<SkippedBy>,
 ) -> ProbeFinding {
     let denied = format!(
-        "the broker denies `{fetch}` ({why}), which fetches the retained values of `{live}`"
+        "the broker denies `{fetch}` ({why}), which fetches the retained messages of `{live}`"
     );
     if skipped == Some(SkippedBy::Some) {
         let text = format!(

@@ -46,7 +46,7 @@ pub(crate) struct SharedClient {
 #[derive(Debug)]
 pub(crate) enum ResponseSlot {
     /// For a message that the session forwards, with its place in the window. The echoes learn the
-    /// answer to a retained value.
+    /// answer to a retained message.
     Message(
         Reply,
         OwnedSemaphorePermit,
@@ -73,7 +73,7 @@ pub(crate) enum SubscribeError {
     Ended,
     /// The broker does not answer.
     Unanswered,
-    /// The broker has answered, but has dropped some of the retained values and other packets.
+    /// The broker has answered, but has dropped some of the retained messages and other packets.
     Dropped,
 }
 

@@ -1,4 +1,4 @@
-//! Decides whether a broker may lack the retained values that the session has published.
+//! Decides whether a broker may lack the retained messages that the session has published.
 //!
 //! A broker that restarts without persistence loses its sessions together with its retained
 //! values. So a session that it does not resume is the sign (decision 35).

@@ -117,7 +117,7 @@ impl DropCounter {
         let reason = match timeout(INTERVAL, value).await {
             Ok(Ok(Some(value))) => return Some(value),
             Ok(_) => "the value is not a whole number",
-            Err(_) => "the broker has sent no retained value",
+            Err(_) => "the broker has sent no retained message",
         };
         self.log_unreadable(shared, reason);
         None

@@ -12,7 +12,7 @@ use crate::common::{
 };
 use crate::world::clock;
 
-/// The retained value of the status topic that a new subscriber gets.
+/// The retained message of the status topic that a new subscriber gets.
 async fn retained(broker: &Mosquitto) -> String {
     let mut client = RawClient::connect(broker.port(), "").await.unwrap();
     client.subscribe(&[(STATUS_TOPIC, 1)]).await.unwrap();

@@ -44,7 +44,7 @@ pub(crate) async fn kept_for(broker: &Mosquitto, client_id: &str) -> Vec<RawPubl
     }
 }
 
-/// Whether the client `r` has ended another subscription than those that fetch retained values.
+/// Whether the client `r` has ended another subscription than those that fetch retained messages.
 pub(crate) fn has_unsubscribed(broker: &Mosquitto) -> bool {
     let log = broker.log();
     let fetches = log.matches("/# (QoS 0)").count();

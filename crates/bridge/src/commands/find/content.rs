@@ -271,7 +271,7 @@ impl Results {
                 original.id
             ));
             let how = if original.replay {
-                " as a retained value, for a subscription"
+                " as a retained message, for a subscription"
             } else {
                 ""
             };

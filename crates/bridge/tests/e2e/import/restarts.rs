@@ -57,7 +57,7 @@ fn warning_of(missing: &str) -> Option<&'static str> {
     let was_away = has(" kill ") || has(": local local-restart ");
     let is_own_value = has("local retains") == has(": local ");
     if has(" kill ") && has(" retains ") && is_own_value && (has("zero/") || has("both/")) {
-        Some("the older retained value can come back")
+        Some("the older retained message can come back")
     } else if has("retained q0") {
         let is_two_way = has("both/") && (was_away || has(": remote1 "));
         (is_two_way && !has(" live ") && !has(" end ")).then_some("may not cross")

@@ -30,7 +30,7 @@ pub(super) struct BridgeCase {
     pub(super) included: bool,
     /// Whether the remote brokers need a client certificate, and all brokers a login.
     pub(super) secure: bool,
-    /// Whether topics go in both directions. What Mosquitto then makes of retained values after an
+    /// Whether topics go in both directions. What Mosquitto then makes of retained messages after an
     /// outage depends on timing, so only ours are judged.
     pub(super) two_way: bool,
     /// Whether the brokers keep their data over a restart.

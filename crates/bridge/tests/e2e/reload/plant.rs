@@ -244,7 +244,7 @@ impl Plant {
         assert!(arrived.is_empty(), "{place} got {arrived:?} of {numbers:?}");
     }
 
-    /// Waits until nothing waits in the bridge, and a place has the publisher's retained values.
+    /// Waits until nothing waits in the bridge, and a place has the publisher's retained messages.
     pub(super) async fn until_values(&self, place: &str, bridge: &Replica, traffic: &Traffic) {
         let (recipient, stream) = self.recipient(place);
         let (prefix, expected) = (format!("{stream}/"), &traffic.values);

@@ -55,7 +55,7 @@ async fn i33_dead_letters_follow_a_rename_and_keep_their_binding_in_the_file() {
     let file = File::with_one_route().edit("routes.r.bindings.out.topic: \"{topic[5]}\"");
     let (plant, mut bridge, mut traffic) = Plant::running(&file).await;
     traffic.send(10).await;
-    // The first fetch of retained values may bring some of the messages a second time.
+    // The first fetch of retained messages may bring some of the messages a second time.
     let are_dead = |ledger: &BindingLedger| ledger.dead_letters >= 20;
     BindingLedger::until(
         &bridge.process,

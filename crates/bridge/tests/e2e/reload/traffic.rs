@@ -18,7 +18,7 @@ pub(super) const ALLOW_ALL: &str = "pattern readwrite #";
 /// The least time between two numbers of live traffic.
 const INTERVAL: Duration = Duration::from_millis(20);
 
-/// Publishes each number twice for each stream: to `STREAM/event`, and as a retained value of
+/// Publishes each number twice for each stream: to `STREAM/event`, and as a retained message of
 /// `STREAM/0`, `STREAM/1` or `STREAM/2`. Tests count the events, because no replay repeats them.
 pub(super) struct Traffic {
     client: RawClient,
@@ -27,7 +27,7 @@ pub(super) struct Traffic {
     pub(super) sent: u64,
     /// How many topics still get values. If all did, later values would hide a wrong one.
     pub(super) changing: u64,
-    /// The retained values of each stream, by the last level of the topic.
+    /// The retained messages of each stream, by the last level of the topic.
     pub(super) values: BTreeMap<String, String>,
 }
 

@@ -1,4 +1,4 @@
-//! Retained values at brokers that handle a SUBSCRIBE differently from Mosquitto.
+//! Retained messages at brokers that handle a SUBSCRIBE differently from Mosquitto.
 
 use bridge_testkit::{
     Aedes, ClientOptions, CutMode, Mosquitto, ProtocolLevel, Proxy, Rabbitmq, RawPublish,

@@ -1,4 +1,4 @@
-//! A redrive never replaces a newer retained value.
+//! A redrive never replaces a newer retained message.
 
 use bridge_testkit::{Mosquitto, RawClient, RawPublish};
 

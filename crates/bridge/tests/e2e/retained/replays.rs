@@ -1,4 +1,4 @@
-//! The retained values that a source sends because the bridge subscribes.
+//! The retained messages that a source sends because the bridge subscribes.
 
 use bridge_testkit::systems::HttpApp;
 use bridge_testkit::{CutMode, Mosquitto, Proxy, RawPublish, wait_until};

@@ -1,4 +1,4 @@
-//! Retained values return to a destination that has lost them, by themselves and with `resync`.
+//! Retained messages return to a destination that has lost them, by themselves and with `resync`.
 
 use bridge_testkit::{CutMode, Mosquitto, Proxy, RawPublish, wait_for};
 
@@ -172,7 +172,7 @@ async fn i29_values_that_the_source_drops_anyway_are_reported_and_resync_gets_th
     .await;
     assert_eq!(
         said.out,
-        "the source has sent 2000 retained values for route all\n",
+        "the source has sent 2000 retained messages for route all\n",
         "{}",
         said.all()
     );

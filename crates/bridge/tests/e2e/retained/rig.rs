@@ -1,4 +1,4 @@
-//! A bridge with any sessions and routes, and helpers for many retained values.
+//! A bridge with any sessions and routes, and helpers for many retained messages.
 
 use std::collections::BTreeMap;
 
@@ -94,14 +94,14 @@ pub(crate) fn mqtt(name: &'static str, url: &str, more: &str) -> (&'static str, 
     (name, format!("url: {url}, client_id: {name}, {more}"))
 }
 
-/// Publishes `count` retained values below `prefix`. Every tenth has QoS 0.
+/// Publishes `count` retained messages below `prefix`. Every tenth has QoS 0.
 pub(crate) async fn retain(port: u16, prefix: &str, count: usize, payload: &str) {
     let value = |number| RawPublish::new(format!("{prefix}/{number}"), payload.to_owned());
     let qos = |number| u8::from(number % 10 != 1);
     publish(port, (0..count).map(|n| value(n).qos(qos(n)).retained())).await;
 }
 
-/// The retained values of a broker.
+/// The retained messages of a broker.
 pub(crate) async fn values(port: u16) -> BTreeMap<String, String> {
     let mut late = RawClient::connect(port, "late").await.unwrap();
     late.subscribe(&[("#", 0)]).await.unwrap();
@@ -113,7 +113,7 @@ pub(crate) async fn values(port: u16) -> BTreeMap<String, String> {
         .collect()
 }
 
-/// Waits until a broker has exactly the retained values of another one.
+/// Waits until a broker has exactly the retained messages of another one.
 pub(crate) async fn until_same_values(port: u16, as_at: u16) {
     wait_for("both have the same values", TIMEOUT, async || {
         (values(port).await == values(as_at).await).then_some(())

@@ -1,4 +1,4 @@
-//! Retained values that both sides write, and values of QoS 0 on a dead line.
+//! Retained messages that both sides write, and values of QoS 0 on a dead line.
 
 use std::fs;
 use std::time::Duration;

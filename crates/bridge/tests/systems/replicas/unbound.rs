@@ -11,7 +11,7 @@ const PURGE: (&str, &str) = (
 );
 const REASSIGN: (&str, &str) = ("queues/all/out/reassign", r#"{"to":"all/next"}"#);
 
-/// Two replicas, each with messages of the paused binding `all/out`. The last one is a retained value.
+/// Two replicas, each with messages of the paused binding `all/out`. The last one is a retained message.
 async fn with_backlog() -> Group {
     let group = Group::start(2, Reading::Shared).await;
     for replica in 0..2 {

@@ -306,7 +306,7 @@ impl OriginalReader {
             }
             if let Some(original) = stored.original.as_mut().map(Arc::make_mut) {
                 original.is_resent = true;
-                // With a cause, a message never replaces a newer retained value (I08).
+                // With a cause, a message never replaces a newer retained message (I08).
                 stored.cause = Some(RedriveOrigin {
                     id: original.id,
                     redrives: 0,

@@ -1,4 +1,4 @@
-//! Finds the retained values in the archive that a resend must not replace (I08).
+//! Finds the retained messages in the archive that a resend must not replace (I08).
 //!
 //! A binding knows the values that it has sent itself. It does not know those of other bindings, those
 //! that a route has read from the destination, or a deletion from before its time.

@@ -133,7 +133,7 @@ condition_types! {
         "`mqtt-bridge find --state dropped` lists them; if you need them, add a route; the broker may have an old subscription, or may change topics";
     /// A route that skips replays gets them, because they look like live messages.
     ReplaysUnrecognised "replays_unrecognised", Warning, "BridgeSubscriptionRefused",
-        "with MQTT 5, allow the filters that fetch values; else add a session with its own login and without `bridge_bit`, let only this route read from it, and name the old session in `from.moved_from`";
+        "with MQTT 5, allow the filters that fetch retained messages; else add a session with its own login and without `bridge_bit`, let only this route read from it, and name the old session in `from.moved_from`";
     /// The step `time` has recently read times that cannot be right.
     WrongClock "wrong_clock", Warning, "BridgeWrongClock",
         "set the clocks of these devices, or correct `zone`, `unit` or `max_age` of the step `time`; if all devices are named, check the clock of the bridge";

@@ -1,4 +1,4 @@
-# The judge took a repeat for a change: the source had dropped the retained value between them.
+# The judge took a repeat for a change: the source had dropped the retained message between them.
 bindings:
 - {"host":"west","max_dead_letters":10000,"max_deferred":3,"max_entries":5,"max_in_flight":1,"name":"one","on_expired":"drop","on_full":"backpressure","own_session":false,"qos":2,"route":"route"}
 - {"host":"west","max_dead_letters":10000,"max_deferred":10000,"max_entries":5,"max_in_flight":5,"name":"two","on_expired":"drop","on_full":"backpressure","own_session":false,"qos":null,"route":"route"}

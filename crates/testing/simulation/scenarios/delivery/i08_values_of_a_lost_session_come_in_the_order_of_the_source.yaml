@@ -1,4 +1,4 @@
-# The source had lost the session, and replayed two retained values in an order of its own. The judge blamed the bridge.
+# The source had lost the session, and replayed two retained messages in an order of its own. The judge blamed the bridge.
 bindings:
 - {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":10000,"max_in_flight":1000,"name":"two","on_expired":"dead_letter","on_full":"backpressure","own_session":true,"qos":1,"route":"route"}
 ephemeral: false

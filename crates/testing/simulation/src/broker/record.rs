@@ -91,7 +91,7 @@ pub struct Arrival {
     pub payload: bytes::Bytes,
     /// Its retain flag.
     pub retain: bool,
-    /// The number of the message. A message that clears a retained value has none.
+    /// The number of the message. A message that clears a retained message has none.
     pub number: Option<u64>,
     /// How it was refused, if it was.
     pub refusal: Option<BrokerRefusal>,

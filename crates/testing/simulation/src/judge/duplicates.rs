@@ -94,7 +94,7 @@ impl<'a> DuplicateJudge<'a> {
         }
         let mut findings = Vec::new();
         for (number, copies) in by_number {
-            // A broker sends a message again only if it is unacknowledged, or as a retained value.
+            // A broker sends a message again only if it is unacknowledged, or as a retained message.
             let resent = source.sent.get(&number).map_or(0, |sent| sent.len() - 1);
             let replayed = source.replayed.get(&number).copied().unwrap_or(0);
             let mut from_source = (0..resent).map(|index| {

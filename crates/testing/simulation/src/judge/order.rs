@@ -26,7 +26,7 @@ impl Judge<'_> {
                     newest.insert(publish.topic.clone(), number);
                 }
                 Some(_) => {}
-                // A message that clears a retained value has no number, so nobody can check what
+                // A message that clears a retained message has no number, so nobody can check what
                 // became of it.
                 None => drop(newest.remove(&publish.topic)),
             }
@@ -86,7 +86,7 @@ impl Judge<'_> {
                 excuse,
                 "I08",
                 format_args!(
-                    "{topic} has the retained value {there:?}, but {number} is the newest"
+                    "{topic} has the retained message {there:?}, but {number} is the newest"
                 ),
             );
         }

@@ -26,7 +26,7 @@ pub async fn judge_steps(plan: &Plan, bridges: &[Bridge], around: &Surroundings)
     let (acknowledged, lost, sent) = around.brokers[SOURCE]
         .with_record(|it| (it.acknowledged.clone(), it.lost.clone(), it.sent.clone()));
     let is_acknowledged = |run: &ValueRun| run.numbers.iter().any(|n| acknowledged.contains_key(n));
-    // A message that the source has lost can still come as a retained value, but after later ones.
+    // A message that the source has lost can still come as a retained message, but after later ones.
     let came_in_order = |n: &u64| acknowledged.contains_key(n) && !lost.contains_key(n);
     // A message that was lost or sent twice may reach the steps out of its order, and then stands for a later one.
     let is_irregular = |n: &u64| lost.contains_key(n) || sent.get(n).is_some_and(|at| at.len() > 1);

@@ -23,7 +23,7 @@ pub struct ChaosPlan {
     /// The round trip to the cloud.
     pub(crate) latency: Duration,
     pub(crate) faults: Vec<TimedFault>,
-    /// A limit for the recovery, also of retained values, that no exception extends.
+    /// A limit for the recovery, also of retained messages, that no exception extends.
     pub(crate) max_recovery: Option<Duration>,
     /// Whether an exception can excuse a lost message.
     pub(crate) may_lose: bool,

@@ -333,7 +333,7 @@ impl<'a> ChaosWorld<'a> {
         }
     }
 
-    /// Whether a retained value or a window is wrong, and the time for the recovery is not over. No
+    /// Whether a retained message or a window is wrong, and the time for the recovery is not over. No
     /// condition says that the bridge has yet to restore values, or to close idle windows.
     fn awaits_last_values(&self) -> bool {
         let (now, history) = (self.history.now(), self.history.lock());

@@ -35,9 +35,9 @@ pub enum Trial {
     Filters,
     /// A filter with a dot gets its messages, or the bridge reports a condition
     Dots,
-    /// Retained values from before the start are retained at the destination
+    /// Retained messages from before the start are retained at the destination
     OldValues,
-    /// A new retained value is retained at the destination, and a cleared one is cleared
+    /// A new retained message is retained at the destination, and a cleared one is cleared
     NewValues,
     /// `resync` for one route brings no old value to a route with `retained_replays: skip`
     Resync,
@@ -45,7 +45,7 @@ pub enum Trial {
     Kill,
     /// The connection is cut three times with messages in flight, and none is lost
     Cuts,
-    /// A reconnect does not send the retained values again
+    /// A reconnect does not send the retained messages again
     Reconnect,
     /// Another client takes the client id once, and messages cross again
     Takeover,
@@ -217,7 +217,7 @@ async fn dots(run: &mut TrialRun<'_>) -> io::Result<()> {
     Ok(())
 }
 
-/// Publishes three retained values at the source.
+/// Publishes three retained messages at the source.
 async fn publish_values(run: &mut TrialRun<'_>) -> io::Result<[RawPublish; 3]> {
     let values =
         ["a", "b", "c"].map(|topic| run.message("a value", &format!("state/{topic}")).retained());

@@ -64,7 +64,7 @@ pub(crate) struct TrialRun<'a> {
     clients: Cell<usize>,
     receivers: JoinSet<()>,
     received: Arc<Mutex<Vec<RawPublish>>>,
-    /// The topics that have got a retained value.
+    /// The topics that have got a retained message.
     retained: BTreeSet<String>,
 }
 
@@ -371,7 +371,7 @@ impl<'a> TrialRun<'a> {
         Ok(value.filter(|value| value.retain))
     }
 
-    /// Ends the run, and removes its session and its retained values from the tested broker.
+    /// Ends the run, and removes its session and its retained messages from the tested broker.
     pub(crate) async fn finish(mut self, result: io::Result<()>) -> Observations {
         if let Err(error) = result {
             self.problem("the trial", format!("ends early: {error}"));

@@ -410,7 +410,7 @@ async fn subscribe_for_values(
                 session = %shared.config.name,
                 filter = asked.filter.as_str(),
                 reason = %code,
-                "the broker refuses a filter that fetches retained values; the bridge gets them \
+                "the broker refuses a filter that fetches retained messages; the bridge gets them \
                  with the filter of the route, where they look like live messages"
             );
         } else {
@@ -431,7 +431,7 @@ async fn subscribe_for_values(
             event = "retained_fetch_slow",
             session = %shared.config.name,
             seconds = took.as_secs(),
-            "live messages have waited behind the retained values; the broker has dropped some if its \
+            "live messages have waited behind the retained messages; the broker has dropped some if its \
              queue has no room for this time; raise its limit, and set drop_counter to see such losses"
         );
     }
@@ -502,7 +502,7 @@ pub(in crate::receive) fn log_incomplete(shared: &ReaderShared, filter: Option<&
         event = "retained_incomplete",
         session = %shared.config.name,
         filter = filter.map(TopicFilter::as_str),
-        "the broker may have dropped retained values, because they exceed its queue for the bridge; \
+        "the broker may have dropped retained messages, because they exceed its queue for the bridge; \
          with Mosquitto, raise max_queued_messages above their number, and then run \
          `mqtt-bridge resync ROUTE`"
     );

@@ -111,7 +111,7 @@ fn log_failure(path: &Path, error: &io::Error) {
         event = "retained_values_forgotten",
         file = %path.display(),
         error = %error,
-        "cannot save or read which retained values have crossed: on a route in both directions, \
+        "cannot save or read which retained messages have crossed: on a route in both directions, \
          an old value may replace one that was published while the bridge was stopped"
     );
 }

@@ -312,7 +312,7 @@ fn the_answer_to_a_repeated_pubrel_confirms_no_later_message() {
     assert_eq!(talk.client.progress.waiting_since(), None);
 }
 
-/// Publishes a retained value, and returns the ids that are released before it.
+/// Publishes a retained message, and returns the ids that are released before it.
 fn released_before_value(talk: &mut ClientHarness, qos: QoS, number: u32) -> Vec<u16> {
     let mut value = message(qos, number);
     value.retain = true;

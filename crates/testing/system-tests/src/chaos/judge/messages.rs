@@ -28,7 +28,7 @@ const RABBITMQ_TIMEOUT: Duration = Duration::from_secs(35);
 const HEALTHY_LATENCY: Duration = Duration::from_secs(5);
 /// The default of `receive_maximum`.
 const SOURCE_WINDOW: u64 = 256;
-/// The time to restore the retained values of a destination, while no fault disturbs it.
+/// The time to restore the retained messages of a destination, while no fault disturbs it.
 const RESTORE: Duration = Duration::from_secs(15);
 /// The time until each replica knows of a pause, while no fault disturbs it. They read it every 2 s.
 const PAUSE_DELAY: Duration = Duration::from_secs(4);
@@ -478,7 +478,7 @@ impl<'a> FlowJudge<'a> {
         self.history.servers[&self.flow.from].transfers.get(&number)
     }
 
-    /// Whether the bridge may have asked for the retained values before `receipt`: a broker had lost
+    /// Whether the bridge may have asked for the retained messages before `receipt`: a broker had lost
     /// its data, or the flow had got a new session or queue.
     fn may_replay(&self, sent: &PublishRecord, receipt: &ObservedMessage) -> bool {
         let kills = self
@@ -543,7 +543,7 @@ fn interruptions(fault: &TimedFault) -> u64 {
         | FaultKind::HalfOpen
         | FaultKind::Refuse
         | FaultKind::Reload => 1,
-        // These end no connection, but fetch the retained values at their start and at their end.
+        // These end no connection, but fetch the retained messages at their start and at their end.
         FaultKind::Move | FaultKind::Replace => 2,
         FaultKind::Narrow
         | FaultKind::Large

@@ -210,7 +210,7 @@ pub(super) fn transfer_recorder(node: Node, history: HistoryWriter) -> impl Fn(F
     }
 }
 
-/// The retained values of a broker, by topic.
+/// The retained messages of a broker, by topic.
 pub(super) async fn retained_values(port: u16) -> BTreeMap<String, String> {
     let mut client = RawClient::connect(port, "values").await.unwrap();
     client.subscribe(&[("#", 0)]).await.unwrap();

@@ -163,7 +163,7 @@ impl ServerNode {
         }
     }
 
-    /// Records what the server holds now: its retained values, or all its messages.
+    /// Records what the server holds now: its retained messages, or all its messages.
     pub(super) async fn read(&self, history: &HistoryWriter) {
         let receipt = |topic: &str, payload: &str| ObservedMessage {
             at: None,

@@ -22,7 +22,7 @@ const RECORD_DELAY: Duration = Duration::from_secs(1);
 impl FlowJudge<'_> {
     pub(super) fn check_duplicates(&self, judgement: &mut Judgement) {
         let mut budgets: Vec<_> = self.faults.iter().map(|it| self.repeats(it)).collect();
-        // Each interruption can cause a fetch of the retained values, and its repetition.
+        // Each interruption can cause a fetch of the retained messages, and its repetition.
         let max_replays = 2 * self.faults.iter().map(interruptions).sum::<u64>();
         let (mut previous, mut replays) = (BTreeMap::new(), BTreeMap::<usize, u64>::new());
         let mut explained = BTreeMap::<(usize, usize), u64>::new();
