@@ -154,6 +154,9 @@ pub struct Outgoing {
     pub parameters: Vec<(String, TemplateValue)>,
     /// Set if the binding has [`Envelope::order_by`].
     pub dispatch: Option<Dispatch>,
+    /// The time until the message expires, by its own interval or by `queue.max_age`. A sink in which it
+    /// has waited longer may answer [`Unanswered::Recalled`].
+    pub expires_in: Option<Duration>,
 }
 
 /// Which messages a message has to follow, and with which ones it may share a batch.
@@ -252,6 +255,7 @@ impl From<Message> for Outgoing {
             settings: PluginSettings::default(),
             parameters: Vec::new(),
             dispatch: None,
+            expires_in: None,
         }
     }
 }

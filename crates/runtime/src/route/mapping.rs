@@ -117,11 +117,14 @@ pub(crate) fn outgoing(
         retain: binding.retain.apply(&stored.message),
         properties,
     };
+    let seconds = stored.message.properties.message_expiry;
+    let interval = seconds.map(|it| std::time::Duration::from_secs(it.into()));
     Ok(Outgoing {
         message,
         settings: envelope.settings.clone(),
         parameters,
         dispatch: None,
+        expires_in: interval.map(|it| it.saturating_sub(now.since(stored.received))),
     })
 }
 

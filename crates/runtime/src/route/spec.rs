@@ -296,7 +296,13 @@ impl BindingSpec {
     /// Says that `max_in_flight` limits a backlog, and what would help.
     pub fn describe_window(&self) -> String {
         let window = self.max_in_flight;
-        format!("the binding may have {window} unanswered messages; raise its `max_in_flight`")
+        let few_keys = match self.envelope.order_by {
+            Some(_) => ", and use `batch` if there are few topics or keys",
+            None => "",
+        };
+        format!(
+            "the binding may have {window} unanswered messages; raise its `max_in_flight`{few_keys}"
+        )
     }
 
     /// The rate of `catch_up` per second, and the same words for this limit.

@@ -354,7 +354,10 @@ async fn the_status_names_the_window_of_a_binding_that_is_ordered_by_key_as_for_
     };
     let world = LongLine::start(accepting(), |_| {}, binding).await;
     let cause = world.limit(1_000).await;
-    assert!(cause.contains("raise its `max_in_flight`"), "{cause}");
+    assert!(
+        cause.contains("raise its `max_in_flight`") && cause.contains("`batch`"),
+        "{cause}"
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -405,6 +408,21 @@ async fn i08_a_message_that_expires_in_the_buffer_of_its_connection_is_not_sent(
     assert_eq!(world.fixture.waiting(0), (0, 0, 0));
     // As with one connection: a full window, and the message that has waited for a place in it.
     assert_eq!(world.broker.publish_count(), 600 + 21);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_message_that_exceeds_its_max_age_in_the_buffer_of_its_connection_is_not_sent() {
+    let binding = |it: &mut BindingSpec| it.queue.max_age = Some(Duration::from_secs(3));
+    let mut world = LongLine::start(accepting(), |it| it.connections = 2, binding).await;
+    world.send_backlog(0..0).await;
+    world.fixture.source.arrive_many(400, "t/0");
+    sleep(Duration::from_millis(2_500)).await;
+    assert_eq!(world.broker.publish_count(), 400);
+    world.line.delay(Duration::from_secs(2));
+    world.fixture.source.arrive_many(150, "t/0");
+    sleep(Duration::from_secs(60)).await;
+    assert_eq!(world.fixture.waiting(0), (0, 0, 0));
+    assert_eq!(world.broker.publish_count(), 400 + 21);
 }
 
 /// This looks like a client id without rights, so the topics of that connection are deferred.

@@ -34,6 +34,9 @@ use crate::{SessionConfig, SessionKind};
 
 /// The most messages in the buffer of one connection, however fast it is.
 pub(crate) const MAX_BUFFERED: u16 = 1_000;
+/// The lane counts ages in whole milliseconds. It has to agree that a message has expired, or it would
+/// offer that message again behind newer ones.
+const EXPIRY_MARGIN: Duration = Duration::from_millis(10);
 
 /// The connections of a session with `connections`, as one sink.
 #[derive(Debug)]
@@ -130,7 +133,9 @@ impl WriterPool {
             member.taken.notified().await;
         }
         if let Ok(place) = buffer.reserve().await {
-            self.levels.lock().added(index);
+            self.levels
+                .lock()
+                .added(index, publication.outgoing.message.size());
             place.send((handle, publication, offered_at));
         }
     }
@@ -236,12 +241,18 @@ async fn publish_buffered(
     taken: Arc<Notify>,
 ) {
     while let Some((handle, mut publication, offered_at)) = messages.recv().await {
+        let outgoing = &mut publication.outgoing;
+        let size = outgoing.message.size();
         // The expiry counts down in the buffer too (I08).
-        let waited = shared.line.now().saturating_sub(offered_at).as_secs();
-        let expiry = &mut publication.outgoing.message.properties.message_expiry;
-        *expiry = expiry.map(|it| it.saturating_sub(waited.try_into().unwrap_or(u32::MAX)));
+        let waited = shared.line.now().saturating_sub(offered_at);
+        let seconds = waited.as_secs().try_into().unwrap_or(u32::MAX);
+        let expiry = &mut outgoing.message.properties.message_expiry;
+        *expiry = expiry.map(|it| it.saturating_sub(seconds).max(1));
         let mut sent_at = None;
-        if waited > 0 && *expiry == Some(0) {
+        if outgoing
+            .expires_in
+            .is_some_and(|it| waited > it + EXPIRY_MARGIN)
+        {
             // The lane applies `on_expired`.
             publication
                 .reply
@@ -251,7 +262,7 @@ async fn publish_buffered(
             handle.send(&shared, vec![publication]).await;
             sent_at = shared.link.get().is_up().then(|| shared.line.now());
         }
-        levels.lock().removed(index, sent_at);
+        levels.lock().removed(index, size, sent_at);
         taken.notify_one();
     }
 }

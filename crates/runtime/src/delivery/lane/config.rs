@@ -109,12 +109,18 @@ impl LaneConfig {
     ) -> Result<Outgoing, MappingError> {
         let stored = &entry.message;
         // `queue.max_age` does not apply to a deferred message; `deferred.window` limits its wait.
-        if entry.origin != EntryOrigin::Deferred && self.exceeds_max_age(stored.arrived(), time) {
-            return Err(MappingError::Expired);
-        }
+        let until_max_age = (self.spec.queue.max_age)
+            .filter(|_| entry.origin != EntryOrigin::Deferred)
+            .map(|most| {
+                most.checked_sub(time.age(stored.arrived()))
+                    .ok_or(MappingError::Expired)
+            })
+            .transpose()?;
         let now = stored.received.after(time.age(stored.received));
         let (route, topic) = (&self.key.route, entry.topic.clone());
-        mapping::outgoing(stored, topic, route, &self.spec, limits, now)
+        let mut outgoing = mapping::outgoing(stored, topic, route, &self.spec, limits, now)?;
+        outgoing.expires_in = outgoing.expires_in.into_iter().chain(until_max_age).min();
+        Ok(outgoing)
     }
 
     /// Adds the annotations to a message that is about to be sent, if its packet has room for them.
