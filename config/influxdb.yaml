@@ -9,7 +9,7 @@ sessions:
 
 routes:
   readings:
-    from: { session: plant, topics: ["sensors/+"] }
+    from: { session: plant, topics: ["sensors/+"], retained_replays: skip }
     steps:
       - time: .time
       - influx_line: { measurement: readings, tags: '{sensor: $levels[1]}', fields: '{value: (.value | tonumber)}' }

@@ -76,7 +76,7 @@ pub enum RenewError {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LeaseStoreError {
     /// The store may work again without help.
-    #[error("cannot reach the lease in {store}: {why}")]
+    #[error("cannot use the lease in {store}: {why}")]
     Unreachable {
         /// The name of the store.
         store: String,

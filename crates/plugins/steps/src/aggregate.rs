@@ -200,7 +200,7 @@ impl Aggregate {
             _ => RESEND,
         };
         StepError::new(format_args!(
-            "the reading is too late: it is about {behind} older than the newest one of its key, and `lateness` is {}; {remedy}",
+            "the reading is too late: it is about {behind} older than the newest one of its key, and its window can be corrected for only {} (`lateness`); {remedy}",
             show_duration(self.lateness)
         ))
     }

@@ -110,15 +110,16 @@ pub(crate) fn create_table(test: &Outgoing) -> Option<String> {
     let column = |(name, value): (&str, &TemplateValue)| {
         let is_newest = upsert(&test.settings).is_some_and(|it| it.newest == name);
         let kind = match value {
-            // A reading without a time has to be refused, or it would count as an old one.
-            _ if is_newest => "timestamptz NOT NULL",
+            _ if is_newest => "timestamptz",
             TemplateValue::Text(value) if *value == id => "uuid",
             TemplateValue::Text(value) if value.get(..19) == time.get(..19) => "timestamptz",
             _ => "text",
         };
         let is_id = id_column(&test.settings) == Some(name);
         let key = if is_id { " PRIMARY KEY" } else { "" };
-        format!("{} {kind}{key}", quoted(name))
+        // An upsert has to refuse a reading that lacks a field, or that would erase the latest value.
+        let required = upsert(&test.settings).map_or("", |_| " NOT NULL");
+        format!("{} {kind}{required}{key}", quoted(name))
     };
     let key =
         upsert(&test.settings).map(|it| it.key.iter().map(|name| quoted(name)).collect::<Vec<_>>());

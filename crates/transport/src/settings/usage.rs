@@ -363,7 +363,8 @@ impl CheckedSession {
             session.section.key("client_id").warn(
                 "`store.postgres` is for several replicas, but all that share this file would connect with \
                  this client id, and disconnect each other",
-                "add `client_id_suffix: hostname` or `nonce`",
+if session.sources.is_empty() { "add `client_id_suffix: hostname` or `nonce`" } else {
+"add `session_mode: exclusive`, or use `$share` filters and add `client_id_suffix: hostname`" },
             );
         }
     }

@@ -283,6 +283,34 @@ async fn i38_a_resend_sends_no_window_that_has_begun_before_the_archive() {
     assert_says(&said.all(), &["incomplete_windows"]);
 }
 
+/// The book lists this under "Known failures". When it is corrected, the second point comes again unchanged.
+#[tokio::test]
+async fn known_failure_a_resend_of_one_of_two_readings_with_one_time_overwrites_the_other_point() {
+    let steps = "steps: [time: .t, influx_line: { measurement: m, fields: '{v}' }]";
+    let line = Line::start(|config| config.route(steps).top(ARCHIVE)).await;
+    let mut receiver = line.subscriber().await;
+    let mut expect = async |value: u64, nanoseconds: u64| {
+        let point = receiver.recv(TIMEOUT).await.unwrap();
+        assert_eq!(
+            point.text(),
+            format!("m v={value} {}{nanoseconds:09}", *FIRST)
+        );
+    };
+    line.publish([reading(0, 1), reading(0, 2)]).await;
+    expect(1, 0).await;
+    expect(2, 1).await;
+    output(
+        &line.installation,
+        "resend --where .v==2 --binding all/out --yes",
+    )
+    .await;
+    expect(2, 0).await;
+    // A resend of both readings repairs the points.
+    output(&line.installation, "resend t/a --binding all/out --yes").await;
+    expect(1, 0).await;
+    expect(2, 1).await;
+}
+
 #[tokio::test]
 async fn i38_old_sparkplug_data_never_gets_the_names_of_a_new_birth() {
     let steps =

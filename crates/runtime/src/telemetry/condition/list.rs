@@ -236,13 +236,23 @@ fn few(bindings: &BTreeSet<BindingKey>) -> String {
 
 /// The different causes of the symptoms, in one text.
 fn causes(symptoms: &[Symptom]) -> Option<String> {
-    let mut causes: Vec<&str> = Vec::new();
-    for cause in symptoms.iter().filter_map(|one| one.cause.as_deref()) {
+    let describe = |symptom: &Symptom| {
+        let cause = symptom.cause.as_ref()?;
+        Some(match symptom.bindings.first() {
+            // Each binding has its own numbers, also if they are equal.
+            Some(binding) if symptom.kind == ConditionType::DeadLetters && symptoms.len() > 1 => {
+                format!("{cause} at {binding}")
+            }
+            _ => cause.clone(),
+        })
+    };
+    let mut causes = Vec::new();
+    for cause in symptoms.iter().filter_map(describe) {
         if causes.contains(&cause) {
             continue;
         }
         if causes.len() == MAX_CAUSES {
-            causes.push("…");
+            causes.push("…".to_owned());
             break;
         }
         causes.push(cause);
@@ -320,6 +330,18 @@ mod tests {
         assert_eq!(
             log(60, flapping),
             [(2, "began"), (23, "ended"), (42, "began"), (54, "ended")]
+        );
+    }
+
+    #[test]
+    fn equal_numbers_of_dead_letters_are_shown_for_each_binding() {
+        let symptoms = [1, 2].map(|route| Symptom {
+            kind: ConditionType::DeadLetters,
+            ..refusing(route, "4 rejected")
+        });
+        assert_eq!(
+            causes(&symptoms).unwrap(),
+            "4 rejected at r01/out; 4 rejected at r02/out"
         );
     }
 
