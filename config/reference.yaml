@@ -25,8 +25,8 @@ limits:
   # The memory for everything that grows with messages, topics and routes. The program itself needs up to 32 MiB more.
   # The default is half of the limit of the container or service, or else a quarter of the memory of the machine.
   memory: 128 MiB
-  # The disk space for the journal, the trail and the archive in `data_dir`. The default, and the most that they get, is nine tenths of
-  # what other files leave of the volume.
+  # The disk space for the journal, the trail and the archive in `data_dir`. The default is nine tenths of the space
+  # that other files leave free on the volume. This field can only lower that amount.
   disk: 2 GiB
 
 # Where messages wait. Without this section, they wait in the journal in `data_dir`. With it, they wait in a PostgreSQL
@@ -62,8 +62,8 @@ trail:
   keep: 7d
   # The disk space for the records. The bridge deletes the oldest ones first.
   max_bytes: 1 GiB
-  # What happens to an action of an operator while the trail cannot be written. `continue`: it is done; the log has it
-  # at once, and the trail when it works again. `refuse`: it is refused.
+  # What happens to an action of an operator while the trail cannot be written. With `continue`, the bridge carries the
+  # action out and logs it, and adds it to the trail when the trail works again. With `refuse`, it refuses the action.
   on_audit_failure: continue
   # A file with the private Ed25519 key that signs the trail. `mqtt-bridge trail keygen` makes one.
   # signing_key: /etc/bridge/trail.key
@@ -73,16 +73,18 @@ trail:
   #   topic: bridge/checkpoints
   #   every: 5m
 
-# The archive: each received message as it came, for `mqtt-bridge find --text` and `mqtt-bridge resend`. It is where the
-# trail is, and needs it. Without this section, only the routes that have such a section of their own are archived.
+# The archive: each received message as it came, for `mqtt-bridge find --text` and `mqtt-bridge resend`. The archive is
+# stored in the same place as the trail, and works only if the trail is on. Without this section, the bridge archives
+# only the routes that have a section `archive` of their own.
 archive:
   # How long the bridge keeps a message.
   keep: 24h
   # The disk space for the messages. The bridge deletes the oldest ones first.
   max_bytes: 1 GiB
 
-# How long a stop waits until all received messages are settled. The source keeps the others, and delivers them again
-# after the next start. Messages of QoS 0 and of an ephemeral session are lost.
+# How long a stopping bridge waits until all received messages are delivered or stored. The source keeps the messages
+# that are left after this time, and delivers them again after the next start. If such a message has QoS 0, or comes
+# from an ephemeral session, it is lost.
 drain_timeout: 30s
 
 # How a changed configuration file is applied.
@@ -100,8 +102,11 @@ reload:
 #     key: meter
 #     delimiter: ","
 
-# Ids of bindings and sessions. The edit that adds an id here may remove it, or drop its waiting messages. A client id in
-# this list ends its condition `session_left_behind` or `member_away`. See docs/src/changes.md.
+# Confirms that you give messages up. The bridge refuses a reload that would drop the messages of a binding or session,
+# or leave them behind. To allow the reload, add the id of that binding or session here, in the same edit. An id that is
+# already in the list confirms no later edit.
+# You can also list a client id that you no longer use. The bridge then stops reporting `session_left_behind` or
+# `member_away` for that client id. See docs/src/changes.md.
 removed: []
 
 # How many threads carry messages. One thread needs the least CPU time for each message. More threads help only if
@@ -117,9 +122,9 @@ admin:
   # Address and port. If other machines can reach it, use `tls`, or a proxy in front of it that encrypts.
   listen: 127.0.0.1:8080
 
-  # Required: `token`, `token_file` or `tokens`. A token has at least 16 characters. This one has the name and the role
-  # `admin`: anyone who has it can read every message and change where messages go. The bridge reads the file again
-  # when it changes.
+  # Required: `token`, `token_file` or `tokens`. A token has at least 16 characters. The token in `token` or
+  # `token_file` has the name `admin` and the role `admin`: anyone who has it can read every message and change where
+  # messages go. The bridge reads `token_file` again when it changes.
   token: ${ADMIN_TOKEN:-only-for-this-sample}
   # token_file: /run/secrets/admin
 
@@ -143,8 +148,8 @@ monitor:
   # Required. Address and port.
   listen: 127.0.0.1:9090
 
-# The lease for sessions with `session_mode: exclusive`, and required for them, unless there is `store.postgres`. One of
-# several replicas holds the lease at a time, and only that one connects these sessions.
+# The lease decides which replica connects the exclusive sessions: only one replica holds it at a time. If a session is
+# exclusive, this section is required, unless the file has `store.postgres`.
 lease:
   # Required. Where the lease is stored:
   #   file        a file, for replicas on one host, or on hosts that share a volume. The volume must support locks
@@ -186,7 +191,8 @@ lease:
 # Required. The connections to brokers.
 sessions:
   plant:
-    # The default is the name of the session. To rename the session, keep the old name here.
+    # The id under which the queues for this session are stored. The default is the name of the session. To rename the
+    # session, keep the old name here.
     id: plant
 
     # true: retires all routes that read from this session, and all bindings that send to it.
@@ -228,7 +234,7 @@ sessions:
     # true: if a broker refuses the bridge bit, the session connects without it.
     # bridge_bit_fallback: false
 
-    # Required. The client id. If the session has two connections, this is the one that reads.
+    # Required. The client id. If the session has two connections, the connection that reads has this id.
     client_id: plant-7
 
     # Gives a session that is both read from and written to a second connection, which writes with this client id.
@@ -251,7 +257,8 @@ sessions:
     # How long connecting may take, from TCP to the answer of the broker.
     connect_timeout: 10s
 
-    # How long the broker may take to answer a message, once it has read it and has answered the older ones.
+    # How long the broker may take to answer a message. The time begins when the broker has read this message, and has
+    # answered all older ones.
     answer_timeout: 20s
 
     # How long the line may take for 16 KiB of a message; raise it for lines below 32 kbit/s.
@@ -268,20 +275,23 @@ sessions:
     # cannot ask for less.
     max_in_flight: 1000
 
-    # How many connections a session has that only publishes, for a long line. Each has its own client id,
-    # max_in_flight and limits. Only the messages of each topic keep their order. A change needs a restart.
+    # The number of connections of a session that only publishes. Several connections carry more messages on a line with
+    # a long round trip. Each has its own client id, max_in_flight and limits. With several connections, only messages
+    # of the same topic keep their order. A change needs a restart.
     # connections: 1
 
     # How many messages the broker may send before the bridge has acknowledged one.
     receive_maximum: 256
 
-    # How much the broker sends without an acknowledgement, and without dropping a message. Up to half of it may wait
-    # for a destination or for a common sync. By default, the bridge estimates `messages`, and `bytes` is 64 KiB.
+    # The window of a source: how much the broker sends without an acknowledgement, and without dropping a message. The
+    # bridge may leave up to half of this window unacknowledged, while it waits for a destination or collects messages
+    # for one sync. By default, the bridge estimates `messages`, and `bytes` is 64 KiB.
     # source_window:
     #   messages: 256
     #   bytes: 1 MiB
 
-    # The topic on which a source retains the number of messages that it has dropped. A rise is a condition.
+    # The topic on which a source retains the number of messages that it has dropped. If this number rises, the bridge
+    # reports a condition.
     # drop_counter: $SYS/broker/publish/messages/dropped
 
     # The largest packet that the bridge accepts from the broker.
@@ -304,8 +314,10 @@ sessions:
     #   strip       it is sent without the retain flag, and counted
     on_retain_unavailable: refuse
 
-    # Whether the bridge sends all retained messages again when this destination seems to have lost them. Set false for
-    # a broker that keeps no session for a client that only publishes, such as RabbitMQ or ActiveMQ.
+    # Whether the bridge sends all retained messages again when this destination seems to have lost them. The sign of such
+    # a loss is that the broker no longer has the session. Set false for a broker that keeps no session for a client
+    # that only publishes, such as RabbitMQ or ActiveMQ. On a two-way route, also set false for a broker that keeps its
+    # retained messages over a restart; see docs/src/retained.md.
     restore_retained: true
 
     # Publishes whether the session is connected: a retained message at each connect, and a last will for a lost
@@ -317,8 +329,8 @@ sessions:
       online: online
       offline: offline
 
-    # Instead of `status`: only a retained last will. The bridge also publishes it when it stops. A route of events
-    # publishes the other values of the topic.
+    # Instead of `status`: only a retained last will. The bridge also publishes this message when it stops. It publishes
+    # nothing on the topic when it connects; use a route of events for that message.
     # will:
     #   topic: bridges/plant-7/uplink
     #   payload: "0"
@@ -328,7 +340,8 @@ sessions:
   #   url: bridge://events
   #   # The longest time between two messages on the topic `status`. A change is published within seconds.
   #   status_interval: 30s
-  #   # How long a condition has to hold before its beginning is published, and to be absent before its end is.
+  #   # The bridge publishes the beginning of a condition when the condition has lasted for this time. It publishes the
+  #   # end when the condition has been absent for this time.
   #   announce_after: 30s
 
   cloud:
@@ -391,6 +404,7 @@ sessions:
 
     # The login at the broker. Without this field, there is none. The password comes from the environment or from a file:
     # set only one of the two. The bridge reads the file again when it changes, and ignores a newline at its end.
+    # A new password in the environment needs a restart.
     username: plant-7
     password: ${CLOUD_PASSWORD:-only-for-this-sample}
     # password_file: /run/secrets/cloud
@@ -406,8 +420,8 @@ routes:
     from:
       # Required. The session to read from.
       session: plant
-      # The MQTT session that this one-way route has read from before. The bridge fetches what its broker still has, and
-      # then reports `removable`. Example; by default there is none.
+      # The MQTT session that this one-way route has read from before. The bridge fetches the messages that the broker
+      # still has for that old session, and then reports `removable`. Example; by default there is none.
       # moved_from: old-plant
       # Required. Topic filters. A message that matches several of them is taken once. Write shared subscriptions as
       # $share/<group>/<filter>.
@@ -416,14 +430,16 @@ routes:
       except: ["sensors/test/#"]
       # The highest QoS with which messages reach the bridge: 0, 1 or 2. For QoS 2 from end to end, set 2.
       qos: 1
-      # true: the broker does not send this route what its own session publishes: the status, and the messages of other
-      # routes. Routes in opposite directions get this option without the field. It needs one connection, no shared
-      # subscription, on MQTT 3.1.1 the bridge bit, and all routes with these topics have to set it.
+      # true: the broker does not send this route the messages that its own session publishes, which are the status and
+      # the messages of other routes. Routes in opposite directions get this option without the field. The option needs
+      # a session with one connection, and does not work with a shared subscription. On MQTT 3.1.1, it needs the bridge
+      # bit. All routes with these topics have to set it.
       no_local: false
-      # After a subscription, the broker sends all retained messages that match. `forward` sends them on like other messages.
-      # `skip` leaves them out, for a destination that takes each message for an event. Retained messages that are published
-      # later cross in both cases. `always` is like `forward`, and asks for the values with each connection: a broker does not
-      # keep messages of QoS 0 for the bridge, so their values may have changed.
+      # After a subscription, the broker sends all retained messages that match. `forward` sends them on like other
+      # messages. `skip` leaves them out, for a destination that takes each message for an event. In both cases, the
+      # bridge forwards the retained messages that are published later.
+      # `always` is like `forward`, but asks for them again with each connection. Use it if devices publish
+      # retained messages with QoS 0, because the bridge misses those while it is disconnected.
       retained_replays: forward
 
     # forward   from the source to the destinations
@@ -432,7 +448,8 @@ routes:
     direction: forward
 
     # With `direction: both`: the session whose broker decides the order of retained messages, so that both sides may
-    # write the same topic. It needs MQTT 5. All bridges at one hub must name the hub.
+    # write the same topic. That session needs MQTT 5. If several bridges connect to one central broker, each must name
+    # its session to that broker.
     # ordered_by: cloud
 
     # When the bridge acknowledges a message to the source:
@@ -444,7 +461,8 @@ routes:
     # property), or a field of the received payload. The trail records this value. Example; by default there is none.
     trail_key: .order.id
 
-    # `off` keeps the messages of this route out of the archive. A section like the one at the top puts them in.
+    # `off` keeps the messages of this route out of the archive. To archive this route although the file has no section
+    # `archive` at the top, write such a section here.
     # archive: off
 
     # true: the route unsubscribes and delivers what waits. Delete it when the bridge reports `removable`.
@@ -528,8 +546,8 @@ routes:
         # What happens to a message that has expired while it waited: drop or dead_letter.
         on_expired: drop
 
-        # The queue belongs to this id and to that of the session. The default is route/binding. To rename the binding or
-        # its route, keep the old names here.
+        # The id of the binding. Its queue is stored under this id and the id of the session. The default is
+        # route/binding. To rename the binding or its route, keep the old names here.
         id: telemetry/cloud
 
         # true: the binding takes nothing new and delivers what waits. Delete it when the bridge reports `removable`.
@@ -537,8 +555,9 @@ routes:
 
         # How waiting messages are sent after an outage, for a destination that cannot accept all of them at once.
         catch_up:
-          # How many messages per second are sent of those that have waited for more than a few seconds. Without this
-          # field there is no limit. With oldest_first, the rate must be higher than the rate of new messages.
+          # The highest rate for messages that have waited for more than a few seconds. Without this field there is no
+          # limit. With oldest_first, the rate must be higher than the rate of new messages, or the queue never becomes
+          # empty.
           rate: 500/s
           # oldest_first: new messages are sent after the waiting ones.
           # live_first: new messages are sent at once, except retained ones, and the waiting ones in between.
@@ -549,9 +568,9 @@ routes:
         # MQTT 5. Without this field there is no limit.
         max_hops: 8
 
-        # How often the destination may fail on a message without a verdict, as an HTTP server does with 500. Then the
-        # message becomes a dead letter. A failure counts only if other messages are accepted meanwhile. An MQTT broker never
-        # fails like this.
+        # How often the destination may fail on a message without a verdict, as an HTTP server does with 500. After this
+        # many failures, the message becomes a dead letter. A failure counts only if the destination accepts other
+        # messages meanwhile, because the whole server may be down otherwise. An MQTT broker never fails like this.
         max_attempts: 10
 
         # Example. Headers for each message; in MQTT 5 they are user properties. The values are templates like `topic`.
@@ -580,8 +599,8 @@ routes:
         batch:
           # The default is bundles/<name of the route>.
           topic: bundles/plant-7
-          # A bundle is sent when it has so many messages, or so many bytes before compression, or when its first message
-          # has waited so long.
+          # A bundle is sent when it has `max_messages` messages, or `max_bytes` before compression, or when its first
+          # message has waited for `linger`.
           max_messages: 1000
           max_bytes: 512 KiB
           linger: 10ms
@@ -614,7 +633,8 @@ routes:
 #       - { topic: sensors/boiler, payload_base64: eyJ0ZW1wIjogMjAuMX0= }
 #     # The time that passes after the last message.
 #     wait: 0s
-#     # Required. All messages that a binding sends, in their order. A single value is the payload, or the reason of a dead letter.
+#     # Required. All messages that a binding sends, in their order. In place of a section, you can write only the
+#     # payload of a message, or only the reason of a dead letter.
 #     expect:
 #       telemetry/cloud:
 #         - { payload: '{"temp": 20}', topic: sensors/boiler, headers: { unit: celsius }, columns: {}, at: 0s }
