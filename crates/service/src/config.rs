@@ -151,8 +151,9 @@ struct RootSection {
     /// Named files whose rows an expression can look up by key; they are reloaded like this file.
     #[serde(rename = "tables")]
     _tables: Option<Sections>,
-    /// Ids of bindings and sessions; the edit that adds an id here is not refused for orphaning or
-    /// dropping its messages; a client id ends its condition `session_left_behind` or `member_away`.
+    /// Confirms that you give messages up. To allow a reload that drops the messages of a binding or session, or leaves
+    /// them behind, add its id here in the same edit. You can also list a client id that you no longer use; the bridge
+    /// then stops reporting `session_left_behind` or `member_away` for it.
     #[serde(default)]
     removed: Vec<String>,
     /// Named tests of the steps; `mqtt-bridge check` runs them.

@@ -68,8 +68,9 @@ pub struct AggregateSettings {
     /// source is connected; the default is twice `every`.
     #[schemars(transform = duration("1s", "730d"))]
     pub idle: Option<Duration>,
-    /// A reading may be this much older than the newest one of its key, and still corrects its window; the default
-    /// is twice `every`, but at most `15m`.
+    /// A late reading corrects its window until the newest reading of its key is this far past the end of that window.
+    /// For a counter or a level, a reading can also be too late if it is more than this older than the newest one. The
+    /// default is twice `every`, but at most `15m`.
     #[schemars(transform = duration("1s", "730d"))]
     pub lateness: Option<Duration>,
     /// What happens to a reading that is too late for its window.

@@ -25,11 +25,12 @@ pub struct LoginSettings {
     /// The user name.
     #[schemars(length(min = 1))]
     pub username: Option<String>,
-    /// The password, preferably from the environment: `${NAME}`.
+    /// The password; write `${NAME}` to take it from the environment. A new value of that variable needs a restart, so
+    /// use `password_file` for a password that you will renew.
     #[schemars(length(min = 1))]
     password: Option<Secret>,
-    /// A file that contains the password; the bridge reads it again at each connect, and ignores a
-    /// newline at its end.
+    /// A file that contains the password; the bridge reads it again at each connect, and ignores a newline at its end.
+    /// An MQTT session also reconnects by itself when the file changes.
     password_file: Option<SecretFile>,
 }
 

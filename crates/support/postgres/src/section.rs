@@ -24,7 +24,8 @@ pub struct DatabaseSection {
     /// encrypted, unless the URL has sslmode=disable.
     #[schemars(length(min = 1))]
     url: Option<String>,
-    /// The password for the database, preferably from the environment: `${NAME}`.
+    /// The password for the database; write `${NAME}` to take it from the environment. A new value of that variable
+    /// needs a restart, so use `password_file` for a password that you will renew.
     #[schemars(length(min = 1))]
     password: Option<Secret>,
     /// A file that contains the password for the database; the bridge reads it for each connection.
