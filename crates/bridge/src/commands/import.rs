@@ -176,7 +176,7 @@ fn render(
         "\n{next}:\n  \
          1. mqtt-bridge check --connect {file}\n  \
          2. If topics go in both directions, start this and wait for `recording`, or old retained\n     \
-            values can replace newer ones: mqtt-bridge record-values --config {file}\n  \
+            messages can replace newer ones: mqtt-bridge record-values --config {file}\n  \
          3. Remove the `connection` blocks from Mosquitto ({blocks}), and restart it.\n     \
             This bridge uses the same client ids. Do it while the old bridge is connected, because\n     \
             its queue is lost. To lose no message at all, see \"Coming from Mosquitto's bridge\".\n  \

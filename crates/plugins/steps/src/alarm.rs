@@ -236,7 +236,7 @@ impl Step for Alarm {
             {
                 return Err(StepError::new(
                     "this reading meets `raise`, but a redriven or injected reading cannot change an alarm; \
-                     publish it at the source, or use `mqtt-bridge resend` if the archive has it",
+                     if it still matters, publish it at the source",
                 ));
             }
             return Ok(StepOutput::Drop);

@@ -52,7 +52,7 @@ pub(crate) fn note(
         (
             outgoing > 0,
             "a reconnect does not send all retained messages out again, unless the remote broker has lost the \
-             session; if a value was changed or deleted there, run `mqtt-bridge resync`",
+             session; if one was changed or deleted there, run `mqtt-bridge resync`",
         ),
         (
             incoming > 0,
