@@ -213,6 +213,16 @@ async fn a_slow_statement_ends_no_connection() {
 }
 
 #[tokio::test]
+async fn the_table_that_the_check_prints_for_an_upsert_refuses_a_reading_without_a_value() {
+    let server = Postgres::start().await;
+    let binding = "table: latest, upsert: { key: [sensor], newest: at }, \
+        columns: { sensor: '{topic}', at: '{received}', value: '{.v}' }";
+    let site = inserting(&server, &server.url(), binding).await;
+    let (_, output) = command(&site, "check --connect").await;
+    assert!(output.contains(r#""value" text NOT NULL"#), "{output}");
+}
+
+#[tokio::test]
 async fn i35_a_table_that_does_not_fit_holds_the_binding_and_the_check_says_what_to_do() {
     let server = Postgres::start().await;
     let binding = "table: readings, max_attempts: 1, deferred: { retry_interval: 1s }, \
