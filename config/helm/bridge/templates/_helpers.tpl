@@ -36,6 +36,10 @@ chart does not know restarts the pods. A test compares it with `mqtt-bridge plan
 {{- range $config.routes }}{{ if hasKey . "archive" }}{{ $archives = append $archives (toJson .archive) }}{{ end }}{{ end -}}
 {{- $_ := set $settings "archives of routes" ($archives | uniq | sortAlpha) -}}
 {{- $_ := set $settings "has exclusive session" (toJson $config.sessions | contains "\"session_mode\":\"exclusive\"") -}}
+{{- range $name, $session := $config.sessions -}}
+{{- $count := dig "connections" 1 ($session | default dict) | toString -}}
+{{- if ne $count "1" }}{{ $_ := set $settings (print "connections of " ($session.id | default $name)) $count }}{{ end -}}
+{{- end -}}
 {{- end -}}
 {{- toJson $settings | sha256sum -}}
 {{- end }}

@@ -88,6 +88,8 @@ fn the_pods_roll_for_the_edits_for_which_plan_asks_for_a_restart() {
         ("monitor.listen", json!("[::]:9090")),
         ("threads", json!(2)),
         ("sessions.plant.session_mode", json!("persistent")),
+        ("sessions.cloud.connections", json!(1)),
+        ("sessions.cloud.connections", json!(2)),
         ("sessions.cloud.url", json!("mqtt://other")),
         ("routes.all.bindings.out.topic", json!("b")),
         ("drain_timeout", json!("10s")),
