@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use bridge_dlq_admin::client as api;
-use bridge_dlq_admin::types::LeaveView;
+use bridge_dlq_admin::types::{ConditionView, LeaveView};
 use clap::Args;
 use tokio::time::sleep;
 
@@ -72,15 +72,63 @@ async fn follow(client: &AdminClient, mut view: LeaveView) -> anyhow::Result<Opt
             _ => return Ok(None),
         }
         let conditions = client.call(api::conditions()).await?.items;
-        let problems = (conditions.iter())
-            .filter(|it| it.severity != "info" && it.replica.is_none())
-            .map(|it| format!("{}: {}", it.severity, it.summary));
-        let lines: Vec<_> = view.remaining.iter().cloned().chain(problems).collect();
-        for line in lines.iter().filter(|line| !shown.contains(*line)) {
+        for line in new_lines(&view.remaining, &conditions, &mut shown) {
             // A closed stderr must not end the command.
-            let _ = output::eprint(escape(line) + "\n");
+            let _ = output::eprint(escape(&line) + "\n");
         }
-        shown = lines.into_iter().collect();
     }
     Ok(Some(view))
+}
+
+/// The lines for the work and the conditions that are not `shown` yet. A condition is shown only once,
+/// although its text has a forecast that changes each second.
+fn new_lines(
+    remaining: &[String],
+    conditions: &[ConditionView],
+    shown: &mut BTreeSet<String>,
+) -> Vec<String> {
+    let work = remaining.iter().map(|line| (line.clone(), line.clone()));
+    let problems = conditions
+        .iter()
+        .filter(|it| it.severity != "info" && it.replica.is_none())
+        .map(|it| {
+            let key = format!("{} {:?} {:?}", it.kind, it.sessions, it.bindings);
+            (key, format!("{}: {}", it.severity, it.text))
+        });
+    let before = std::mem::take(shown);
+    let mut lines = Vec::new();
+    for (key, line) in work.chain(problems) {
+        if !before.contains(&key) {
+            lines.push(line);
+        }
+        shown.insert(key);
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_condition_is_shown_once_while_its_forecast_changes() {
+        let mut shown = BTreeSet::new();
+        let mut show = |session: &str, text: &str| {
+            let condition = serde_json::json!({
+                "type": "destination_down", "severity": "critical", "since": "", "summary": text, "text": text,
+                "remedy": "", "runbook": "", "sessions": [session], "routes": [], "bindings": [],
+            });
+            new_lines(
+                &[],
+                &[serde_json::from_value(condition).unwrap()],
+                &mut shown,
+            )
+        };
+        assert_eq!(
+            show("cloud", "full in 3 days"),
+            ["critical: full in 3 days"]
+        );
+        assert!(show("cloud", "full in 4 days").is_empty());
+        assert_eq!(show("other", "full in 4 days").len(), 1);
+    }
 }
