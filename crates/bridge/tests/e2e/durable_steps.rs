@@ -195,11 +195,11 @@ async fn the_result_of_a_timer_does_not_count_as_a_received_message() {
     let mut receiver = line.subscriber().await;
     line.publish([reading(0, 1)]).await;
     let alarm = next(&mut receiver).await;
-    let status = output(&line.installation, "status --json").await;
-    let status: Value = serde_json::from_str(&status).unwrap();
-    let [received, raised] = [&status["routes"][0]["last_received"], &alarm["time"]]
+    let status = command(&line.installation, &["status", "--json"]).await;
+    let status: Value = serde_json::from_str(&status.out).unwrap();
+    let [latest, raised] = [&status["routes"][0]["last_received"], &alarm["time"]]
         .map(|time| time.as_str().unwrap().parse::<jiff::Timestamp>().unwrap());
-    assert!(received < raised, "{received} is not before {raised}");
+    assert!(latest < raised, "{latest} is not before {raised}");
 }
 
 #[tokio::test]
