@@ -1,6 +1,6 @@
 //! The publishers, the receivers, and the plain subscriber that the bridge is compared with.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
@@ -254,6 +254,8 @@ pub(super) async fn plain_subscriber(
         io::Result::Ok(client)
     };
     let mut first = Some(connect().await.unwrap());
+    // It may be absent for a whole run. Then it has missed all messages, and the history has to show that.
+    history.lock().server(node).reference = Some(BTreeSet::new());
     async move {
         while absent.wait_for(|absent| !absent).await.is_ok() {
             let read = async {
