@@ -314,6 +314,15 @@ async fn i38_a_full_queue_wrong_clocks_a_reload_failovers_and_a_retirement_chang
     let without_clocks: Vec<_> = (0..plant.meters).step_by(101).map(without_clock).collect();
     publish(&plant.broker, &without_clocks).await;
     plant.publish(3..5).await;
+    // The first windows close in the fourth turn. A slow machine needs long for the turns before it.
+    for turn in 1..=3 {
+        wait_for(&format!("turn {turn} is read"), TIMEOUT, async || {
+            let metrics = pair[0].bridge.metrics().await;
+            let received = metrics.whole("bridge_source_received_total", &[]);
+            (received >= Some(turn * plant.meters)).then_some(())
+        })
+        .await;
+    }
     until_status(&pair[0].installation, "queue_full").await;
     edit(&pair, "max_entries: 100", "max_entries: 100000").await;
     command(&pair[0].installation, "bindings resume readings/sums").await;
