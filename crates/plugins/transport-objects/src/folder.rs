@@ -14,6 +14,9 @@ use uuid::Uuid;
 use crate::object::Object;
 use crate::sender::{ObjectStorage, PARALLEL_OBJECTS};
 
+/// How often an object is written before the loss of its temporary file is a fault.
+const WRITE_ATTEMPTS: usize = 3;
+
 /// The checked fields of a session.
 #[derive(Debug)]
 pub(crate) struct FolderSettings {
@@ -21,7 +24,7 @@ pub(crate) struct FolderSettings {
     /// A thread keeps its permit after a timeout, so a disk that hangs cannot take all threads.
     threads: Arc<Semaphore>,
     /// Set after leftover temporary files are deleted. A check must not do this, so the first write does.
-    /// It happens only once, because it makes a write of another bridge with the same names fail.
+    /// It happens only once, because another process with the same names then has to repeat its write.
     cleaned: Arc<OnceCell<()>>,
 }
 
@@ -89,7 +92,9 @@ impl Folder {
         let (root, prefix) = (self.root.clone(), self.temporary.clone());
         let clean = move || {
             create_durably(&root)?;
-            for entry in fs::read_dir(root)? {
+            // List them first, so that the file of a repeated write is not among them.
+            let entries: Vec<_> = fs::read_dir(root)?.collect();
+            for entry in entries {
                 let entry = entry?;
                 if entry.file_name().to_string_lossy().starts_with(&prefix) {
                     match fs::remove_file(entry.path()) {
@@ -113,28 +118,13 @@ impl ObjectStorage for Folder {
         object: Object,
     ) -> Result<Answer, LinkFault> {
         self.cleaned.get_or_try_init(|| self.clean()).await?;
-        // Another bridge may have the same ids and the same host name.
-        let temporary = self
-            .root
-            .join(format!("{}{}", self.temporary, Uuid::now_v7()));
         let (root, folder) = (self.root.clone(), self.root.join(folder.as_ref()));
-        let store = move || {
-            let written = create_durably(&root).and_then(|()| write(&temporary, &object.content));
-            let written = written.map_err(|error| fault(&root, &error));
-            let answer =
-                written.and_then(
-                    |()| match publish(&temporary, &root, &folder, &object.name) {
-                        Ok(()) => Ok(Answer::Accepted),
-                        Err(error) => answer(&folder, &error),
-                    },
-                );
-            if answer != Ok(Answer::Accepted) {
-                // Otherwise the next start deletes it.
-                let _ = fs::remove_file(&temporary);
-            }
-            answer
-        };
-        self.on_disk(store).await?
+        let prefix = self.temporary.clone();
+        self.on_disk(move || {
+            let write = |path: &Path| write(path, &object.content);
+            store(&root, &prefix, &folder, &object.name, write)
+        })
+        .await?
     }
 
     async fn probe(&self, folder: object_store::path::Path) -> Result<Option<String>, LinkFault> {
@@ -151,6 +141,40 @@ impl ObjectStorage for Folder {
             allowed.err().map(|error| describe(nearest, &error))
         })
         .await
+    }
+}
+
+/// Writes a temporary file in `root` whose name begins with `prefix`, and moves it to `name` in `folder`.
+///
+/// Another process can have the same prefix, such as `check --connect --publish` beside a running
+/// bridge. Before its first write it deletes this file as a leftover, so the file is written again.
+fn store(
+    root: &Path,
+    prefix: &str,
+    folder: &Path,
+    name: &str,
+    mut write: impl FnMut(&Path) -> io::Result<()>,
+) -> Result<Answer, LinkFault> {
+    let mut attempts = 0;
+    loop {
+        attempts += 1;
+        let temporary = root.join(format!("{prefix}{}", Uuid::now_v7()));
+        let failure = match create_durably(root).and_then(|()| write(&temporary)) {
+            Err(error) => Err(fault(root, &error)),
+            Ok(()) => match publish(&temporary, root, folder, name) {
+                Ok(()) => return Ok(Answer::Accepted),
+                Err(error) => {
+                    let was_deleted = error.kind() == ErrorKind::NotFound && !temporary.exists();
+                    if was_deleted && attempts < WRITE_ATTEMPTS {
+                        continue;
+                    }
+                    answer(folder, &error)
+                }
+            },
+        };
+        // Otherwise the next start deletes it.
+        let _ = fs::remove_file(&temporary);
+        return failure;
     }
 }
 
@@ -200,4 +224,36 @@ fn fault(folder: &Path, error: &io::Error) -> LinkFault {
 
 fn describe(folder: &Path, error: &io::Error) -> String {
     format!("{error}: cannot write to {}", folder.display())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Stores the object `day/one` while another process deletes its first temporary files.
+    fn store_with_deletions(root: &Path, mut deletions: usize) -> Result<Answer, LinkFault> {
+        store(root, ".tmp.", &root.join("day"), "one", |path| {
+            write(path, b"reading")?;
+            if deletions > 0 {
+                deletions -= 1;
+                fs::remove_file(path)?;
+            }
+            Ok(())
+        })
+    }
+
+    #[test]
+    fn an_object_is_stored_although_another_process_deletes_its_temporary_file() {
+        let root = tempfile::tempdir().unwrap();
+        assert_eq!(store_with_deletions(root.path(), 1), Ok(Answer::Accepted));
+        assert_eq!(fs::read(root.path().join("day/one")).unwrap(), b"reading");
+        assert_eq!(fs::read_dir(root.path()).unwrap().count(), 1);
+    }
+
+    #[test]
+    fn a_folder_that_loses_every_temporary_file_is_unavailable() {
+        let root = tempfile::tempdir().unwrap();
+        let stored = store_with_deletions(root.path(), usize::MAX);
+        assert!(matches!(stored, Err(LinkFault::Unavailable(_))));
+    }
 }
