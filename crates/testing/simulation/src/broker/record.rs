@@ -44,6 +44,16 @@ pub struct Record {
     pub left: Vec<(Instant, String)>,
 }
 
+impl Record {
+    /// Why the broker has lost this message, if no client has acknowledged any copy of it.
+    /// A replay with QoS 0 is in `acknowledged` too, but no client answers it.
+    pub(crate) fn unacknowledged_loss(&self, number: u64) -> Option<LossCause> {
+        let mut transfers = self.transfers.get(&number).into_iter().flatten();
+        let cause = self.lost.get(&number).copied();
+        cause.filter(|_| transfers.all(|one| one.acknowledged.is_none()))
+    }
+}
+
 /// One PUBLISH of the broker.
 #[derive(Debug, Clone)]
 pub struct Transfer {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use bridge_core::Reason;
 use bridge_testkit::{BindingLedger, Exception};
 
-use super::{Finding, Places, excuse_for_drops, few, places};
+use super::{Finding, Places, excuse_for_drops, excuse_for_source_loss, few, places};
 use crate::bridge::Bridge;
 use crate::broker::number_of;
 use crate::plan::{BINDINGS, Binding, FILTERED, PARTS, Plan, SOURCE, Trouble};
@@ -59,7 +59,10 @@ pub async fn judge_steps(plan: &Plan, bridges: &[Bridge], around: &Surroundings)
                 let is_change = before.is_none_or(|it| it.numbers.iter().any(came_in_order))
                     && !same.any(|other| other.numbers.iter().any(is_irregular));
                 if is_change && is_acknowledged(run) && !run.numbers.iter().any(is_settled) {
-                    missing.push(run.numbers[0]);
+                    match excuse_for_replays(plan, around, run) {
+                        None => missing.push(run.numbers[0]),
+                        excuse => find(excuse, "I07", "a change is lost", &run.numbers),
+                    }
                 }
                 let repeats = run.numbers[1..].iter();
                 let repeats = repeats.filter(|n| Some(**n) != run.first_retained);
@@ -125,6 +128,22 @@ pub async fn judge_steps(plan: &Plan, bridges: &[Bridge], around: &Surroundings)
         }
     }
     findings
+}
+
+/// The excuse for a missing change that the source had lost, and then only replayed with QoS 0.
+/// As in a world without steps, there is none while it is still the retained message of its topic.
+fn excuse_for_replays(plan: &Plan, around: &Surroundings, run: &ValueRun) -> Option<Exception> {
+    let source = &around.brokers[SOURCE];
+    let retained = source.retained();
+    let mut current = retained.values().filter_map(|one| number_of(&one.payload));
+    if current.any(|number| run.numbers.contains(&number)) {
+        return None;
+    }
+    let causes: Option<Vec<_>> = source.with_record(|record| {
+        let numbers = run.numbers.iter();
+        numbers.map(|n| record.unacknowledged_loss(*n)).collect()
+    });
+    Some(excuse_for_source_loss(plan, *causes?.first()?))
 }
 
 fn is_filtered(binding: &Binding, number: u64) -> bool {

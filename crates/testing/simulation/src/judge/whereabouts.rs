@@ -87,10 +87,7 @@ impl Judge<'_> {
             return false;
         };
         let source = &self.around.brokers[SOURCE];
-        let is_unacknowledged = source.with_record(|record| {
-            let mut transfers = record.transfers.get(&number).into_iter().flatten();
-            record.lost.contains_key(&number) && transfers.all(|one| one.acknowledged.is_none())
-        });
+        let is_unacknowledged = source.with_record(|it| it.unacknowledged_loss(number).is_some());
         let values = source.retained();
         let value = values.get(&history.publish.topic);
         let is_replaced = value.and_then(|one| number_of(&one.payload)) != Some(number);

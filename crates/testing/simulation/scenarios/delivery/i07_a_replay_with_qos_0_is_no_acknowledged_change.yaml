@@ -1,4 +1,4 @@
-# I07: binding one: acknowledged changes are nowhere: 4
+# A kill ends the ephemeral session. The source replays message 4 with QoS 0, just before a power cut.
 bindings:
 - {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":16,"max_in_flight":1,"name":"one","on_expired":"drop","on_full":"backpressure","own_session":false,"qos":null,"route":"route"}
 ephemeral: true
