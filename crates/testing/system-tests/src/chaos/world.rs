@@ -43,6 +43,8 @@ struct ChaosWorld<'a> {
     servers: BTreeMap<Node, ServerNode>,
     /// The faults that have begun and not ended, and how often each has cut its line.
     active: Vec<(TimedFault, u32)>,
+    /// The latest time at which the database of the replicas had a fault.
+    last_database_fault: Option<Duration>,
     /// The pause or the edit that is going on. There is at most one.
     operation: JoinSet<()>,
     _watchers: JoinSet<()>,
@@ -108,6 +110,7 @@ impl<'a> ChaosWorld<'a> {
             bridges,
             servers,
             active: Vec::new(),
+            last_database_fault: None,
             operation: JoinSet::new(),
             _watchers: watchers,
             _http_source: http_source,
@@ -130,6 +133,9 @@ impl<'a> ChaosWorld<'a> {
             }
             for (fault, mut cuts) in std::mem::take(&mut self.active) {
                 let now = self.history.now();
+                if fault.node == Node::Database {
+                    self.last_database_fault = Some(now);
+                }
                 if fault.kind == FaultKind::Flap && now >= fault.start + fault.period() * cuts {
                     let how = [CutMode::Reset, CutMode::Finish][cuts as usize % 2];
                     self.servers[&fault.node].cut(how);
@@ -184,7 +190,8 @@ impl<'a> ChaosWorld<'a> {
                 .is_some();
         }
         if let Some(bridge) = self.bridges.get_mut(&fault.node) {
-            return bridge.try_end(fault, &self.history).await;
+            let database_failed = self.last_database_fault >= Some(fault.start);
+            return bridge.try_end(fault, database_failed, &self.history).await;
         }
         self.servers
             .get_mut(&fault.node)

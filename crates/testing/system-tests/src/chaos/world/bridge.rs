@@ -3,6 +3,7 @@
 use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::path::Path;
+use std::process::ExitStatus;
 use std::time::Duration;
 
 use bridge_testkit::{BindingLedger, BridgeProcess, Installation, PortLease};
@@ -93,11 +94,19 @@ impl BridgeNode {
     }
 
     /// Takes the next step to end `fault`, and returns whether it is over.
-    pub(super) async fn try_end(&mut self, fault: &TimedFault, history: &HistoryWriter) -> bool {
+    /// `database_failed` says whether the database has had a fault since `fault` began.
+    pub(super) async fn try_end(
+        &mut self,
+        fault: &TimedFault,
+        database_failed: bool,
+        history: &HistoryWriter,
+    ) -> bool {
         match fault.kind {
             FaultKind::Kill | FaultKind::Stop if self.ending => {
                 if let Some(status) = self.process.try_wait() {
-                    if !status.success() {
+                    let is_explained =
+                        database_failed && self.has_reported_unwritten_messages(status);
+                    if !status.success() && !is_explained {
                         self.report(history, &format!("has stopped with {status}"));
                     }
                     self.process.wait().await;
@@ -125,6 +134,16 @@ impl BridgeNode {
             _ => {}
         }
         true
+    }
+
+    /// Whether the process has ended as the book says for a stop without a store. The judge still
+    /// requires that those messages arrive.
+    fn has_reported_unwritten_messages(&self, status: ExitStatus) -> bool {
+        let log = self.process.stderr();
+        // The log has all launches.
+        let last_launch = log.rsplit("the bridge runs").next().unwrap_or_default();
+        status.code() == Some(1)
+            && last_launch.contains("the waiting messages could not be written")
     }
 
     /// Keeps a full disk full. Reports a bridge that has ended by itself, and starts it again.
