@@ -159,6 +159,13 @@ fn a_silent_database_explains_only_the_losses_between_its_start_and_a_prompt_kil
 }
 
 #[test]
+fn a_plain_subscriber_without_any_message_excuses_losses_only_after_a_kill() {
+    assert_eq!(failures("", lose(30..31, 0..SECONDS)), [Anomaly::Lost]);
+    let kill = "at 35s for 1s kill plant";
+    assert_eq!(failures(kill, lose(30..31, 0..SECONDS)), []);
+}
+
+#[test]
 fn a_message_that_no_client_can_receive_explains_losses_only_if_the_plain_subscriber_has_missed_it()
 {
     let scenario = |size| {

@@ -30,6 +30,9 @@ const SILENT_DATABASE: Duration = Duration::from_secs(8);
 impl FlowJudge<'_> {
     pub(super) fn check_losses(&self, judgement: &mut Judgement) {
         let reference = self.history.servers[&self.flow.from].reference.as_ref();
+        // Only a kill of the source explains a plain subscriber that has received nothing at all.
+        let was_killed = self.has(FaultKind::Kill, self.flow.from);
+        let reference = reference.filter(|got| was_killed || !got.is_empty());
         let due = self.published.iter().enumerate();
         let due =
             due.filter(|(number, sent)| sent.acknowledged && self.expected(*number).is_some());
