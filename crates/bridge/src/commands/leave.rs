@@ -80,8 +80,8 @@ async fn follow(client: &AdminClient, mut view: LeaveView) -> anyhow::Result<Opt
     Ok(Some(view))
 }
 
-/// The lines for the work and the conditions that are not `shown` yet. A condition is shown only once,
-/// although its text has a forecast that changes each second.
+/// The lines for the work and the conditions that are not `shown` yet. A condition is shown once
+/// for each severity, although its text has a forecast that changes each second.
 fn new_lines(
     remaining: &[String],
     conditions: &[ConditionView],
@@ -92,7 +92,10 @@ fn new_lines(
         .iter()
         .filter(|it| it.severity != "info" && it.replica.is_none())
         .map(|it| {
-            let key = format!("{} {:?} {:?}", it.kind, it.sessions, it.bindings);
+            let key = format!(
+                "{} {} {:?} {:?}",
+                it.kind, it.severity, it.sessions, it.bindings
+            );
             (key, format!("{}: {}", it.severity, it.text))
         });
     let before = std::mem::take(shown);
@@ -111,11 +114,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_condition_is_shown_once_while_its_forecast_changes() {
+    fn a_condition_is_shown_once_for_each_severity_while_its_forecast_changes() {
         let mut shown = BTreeSet::new();
-        let mut show = |session: &str, text: &str| {
+        let mut show = |session: &str, severity: &str, text: &str| {
             let condition = serde_json::json!({
-                "type": "destination_down", "severity": "critical", "since": "", "summary": text, "text": text,
+                "type": "destination_down", "severity": severity, "since": "", "summary": text, "text": text,
                 "remedy": "", "runbook": "", "sessions": [session], "routes": [], "bindings": [],
             });
             new_lines(
@@ -124,11 +127,12 @@ mod tests {
                 &mut shown,
             )
         };
+        assert_eq!(show("cloud", "warning", "slow"), ["warning: slow"]);
         assert_eq!(
-            show("cloud", "full in 3 days"),
+            show("cloud", "critical", "full in 3 days"),
             ["critical: full in 3 days"]
         );
-        assert!(show("cloud", "full in 4 days").is_empty());
-        assert_eq!(show("other", "full in 4 days").len(), 1);
+        assert!(show("cloud", "critical", "full in 4 days").is_empty());
+        assert_eq!(show("other", "critical", "full in 4 days").len(), 1);
     }
 }
