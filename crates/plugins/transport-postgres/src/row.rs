@@ -126,7 +126,12 @@ pub(crate) fn create_table(test: &Outgoing) -> Option<String> {
     let key = key.map(|names| format!("PRIMARY KEY ({})", names.join(", ")));
     let columns: Vec<_> = cells(test).map(column).chain(key).collect();
     let table = quoted_table(test.message.topic.as_str())?;
-    Some(format!("CREATE TABLE {table} ({});", columns.join(", ")))
+    let hint = " -- Remove NOT NULL from each column that a message may leave empty.";
+    let hint = upsert(&test.settings).map_or("", |_| hint);
+    Some(format!(
+        "CREATE TABLE {table} ({});{hint}",
+        columns.join(", ")
+    ))
 }
 
 fn cells(outgoing: &Outgoing) -> impl Iterator<Item = (&str, &TemplateValue)> {

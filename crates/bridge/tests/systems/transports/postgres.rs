@@ -220,6 +220,10 @@ async fn the_table_that_the_check_prints_for_an_upsert_refuses_a_reading_without
     let site = inserting(&server, &server.url(), binding).await;
     let (_, output) = command(&site, "check --connect").await;
     assert!(output.contains(r#""value" text NOT NULL"#), "{output}");
+    let (_, rest) = output.rsplit_once("CREATE TABLE").unwrap();
+    let table = rest.lines().next().unwrap();
+    assert!(table.contains("; -- Remove NOT NULL"), "{output}");
+    server.sql(&format!("CREATE TABLE{table}")).await;
 }
 
 #[tokio::test]
