@@ -399,13 +399,17 @@ impl StateTransaction {
     /// Returns whether the table has to be written, and the emitted results.
     pub(super) fn commit(self) -> (bool, Vec<Emission>) {
         let (mut table, mut is_changed) = (self.state.table.lock(), !self.emitted.is_empty());
+        // A message that only restarts a timer may need no write, but the step has still seen it.
+        // Its digest goes into the next record, at the latest with the expiry of that timer.
+        // Otherwise its redelivery would clear an alarm for a device that is still silent.
+        let starts_timer = (self.changes.values().flatten()).any(|(_, timer)| timer.is_some());
         for (key, change) in self.changes {
             is_changed |= match change {
                 Some((saved, timer)) => table.set(key, saved, timer),
                 None => table.delete(&key),
             };
         }
-        if let Some(digest) = self.digest.filter(|_| is_changed) {
+        if let Some(digest) = self.digest.filter(|_| is_changed || starts_timer) {
             table.add_seen(&self.step, digest);
         }
         (is_changed, self.emitted)
