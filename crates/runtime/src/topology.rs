@@ -59,6 +59,7 @@ pub enum DrainStage {
 pub(crate) struct RetirementProgress {
     pub(crate) stages: Mutex<BTreeMap<Name, DrainStage>>,
     /// The queues of the retired bindings after which the retained messages have been fetched.
+    /// The store has also recorded that they are empty.
     pub(crate) fetched: Mutex<BTreeSet<BindingKey>>,
 }
 

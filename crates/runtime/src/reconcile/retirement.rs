@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Name, RetainedError, RetainedRequest};
+use bridge_core::{DeliveryStore, Name, RetainedError, RetainedRequest};
 use tokio::time::sleep;
 use tracing::warn;
 
@@ -70,6 +70,11 @@ pub(crate) async fn watch_bindings(topology: Arc<Topology>) {
                 fetched.lock().remove(&spec.queue_key);
             } else if !fetched.lock().contains(&spec.queue_key) {
                 fetch_values(topology, may_be_outdated).await;
+                // Delivered messages come back after a restart until the store has recorded their
+                // delivery. Without the binding, they would then be orphaned (I33).
+                while binding.store.flush().await.is_err() {
+                    sleep(POLL_INTERVAL).await;
+                }
                 fetched.lock().insert(spec.queue_key.clone());
             }
             sleep(POLL_INTERVAL).await;

@@ -21,6 +21,8 @@ pub(crate) fn check(
     status: &mut RuntimeStatus,
 ) -> Vec<Symptom> {
     const FETCHING: &str = "the retained messages are being fetched";
+    const FINISHING: &str =
+        "the retained messages are being fetched, or the store is recording the last deliveries";
     const NOT_EMPTY: &str =
         "its broker may still have messages, or has not ended a subscription yet";
     let (mut symptoms, standby) = (Vec::new(), &service.standby);
@@ -67,7 +69,7 @@ pub(crate) fn check(
         let remaining = backlog(topology, route, binding, standby)
             .or_else(|| is_uncertain.then(|| UNCERTAIN.to_owned()))
             .or_else(|| dead_letters(dead))
-            .or_else(|| (!is_fetched).then(|| FETCHING.to_owned()));
+            .or_else(|| (!is_fetched).then(|| FINISHING.to_owned()));
         status.draining_bindings.extend(
             remaining
                 .clone()
