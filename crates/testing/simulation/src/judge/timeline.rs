@@ -39,7 +39,20 @@ impl<'a> Timeline<'a> {
             let last = connects.iter().rfind(|(at, _)| *at <= one.during.start);
             one.reload.is_some() && last.is_some_and(|(_, life)| replica_of(*life) == one.replica)
         });
-        let reloads = reloads.map(|one| (one.during.clone(), one.version));
+        let reloads = reloads.flat_map(|one| {
+            // A process that connects during a reload may still use the file before. If it has just
+            // started with that file, no earlier connection shows that the file is in force.
+            let has_connected = connects
+                .iter()
+                .any(|(at, life)| replica_of(*life) == one.replica && one.during.contains(at));
+            let mut all = operator.deployments.iter();
+            let before = all
+                .rfind(|it| it.replica == one.replica && it.version < one.version)
+                .filter(|_| has_connected)
+                .map(|it| (one.during.start..one.during.start, it.version));
+            let after = (one.during.clone(), one.version);
+            before.into_iter().chain([after])
+        });
         let mut changes: Vec<_> = reloads.chain(starts).collect();
         changes.sort_by_key(|(during, _)| during.start);
         changes.dedup_by_key(|(_, version)| *version);
