@@ -34,7 +34,7 @@ jobs:
       - uses: actions/upload-artifact@v4
         with:
           name: dist
-          path: target/dist
+          path: target/packages
       - uses: actions/upload-pages-artifact@v3
         with:
           path: target/book

@@ -1,4 +1,4 @@
-//! Everything that is published for a release: `cargo xtask dist` writes it to `target/dist`.
+//! Everything that is published for a release: `cargo xtask dist` writes it to `target/packages`.
 
 mod deb;
 mod image;
@@ -113,7 +113,7 @@ pub(crate) fn run(args: &DistArgs) -> Result<()> {
         builds.collect::<Result<_>>()?
     };
 
-    let folder = root().join("target/dist");
+    let folder = root().join("target/packages");
     // Nothing of an earlier version may stay.
     if folder.exists() {
         fs::remove_dir_all(&folder)?;

@@ -19,13 +19,14 @@ pub(crate) fn run(args: &LongArgs) -> Result<()> {
     report.time("installation", || {
         setup::require(&setup::everything(), Consent::Ask)
     })?;
+    // The searches are the steps that are most likely to find a defect, so they come first.
+    let seconds = ["--seconds".to_owned(), args.seconds.to_string()];
+    report.run(TaskStep::cargo("simulate", "xtask simulate").args(&seconds))?;
+    report.run(TaskStep::cargo("chaos", "xtask chaos").args(&seconds))?;
     other_builds(&mut report)?;
     test::build_and_run(&mut report, Suite::Long, test::ALL_PROGRAMS, "all()")?;
     report.run(TaskStep::cargo("admin API", "xtask schemathesis"))?;
     report.run(TaskStep::cargo("packages", "xtask dist --debug --try"))?;
-    let seconds = ["--seconds".to_owned(), args.seconds.to_string()];
-    report.run(TaskStep::cargo("simulate", "xtask simulate").args(&seconds))?;
-    report.run(TaskStep::cargo("chaos", "xtask chaos").args(&seconds))?;
     report.finish()
 }
 
