@@ -121,6 +121,32 @@ async fn known_failure_a_restore_replaces_a_newer_value_of_the_destination() {
     assert_eq!(at(CLOUD).await, all("a", "old"));
 }
 
+/// The book lists this under "Known failures". When it is corrected, the plant keeps `new`.
+#[tokio::test]
+async fn known_failure_an_old_retained_message_comes_back_after_a_route_was_retired() {
+    let mut site = Site::start("protocol: 5", BOTH).await;
+    site.write(PLANT, "a", "old").await;
+    assert_eq!(site.equal_values().await.len(), TOPICS);
+    site.reload(&BOTH.replace("both,", "both, retired: true,"))
+        .await;
+    wait_until("both sources are drained", TIMEOUT, || {
+        site.bridge.stderr().matches("source_drained").count() >= 2
+    })
+    .await;
+    // The pause stands for the time that the new messages need to reach the cloud.
+    let config = site.installation.config_path();
+    let pause = format!("bindings pause xyz/out --config {}", config.display());
+    said(&site.installation, &pause).await;
+    site.write(PLANT, "a", "new").await;
+    site.set_routes(BOTH);
+    site.bridge.sighup();
+    wait_for("the plant has the old messages", TIMEOUT, async || {
+        let retained = values_below(site.brokers[PLANT].port(), site.prefixes[PLANT]).await;
+        (retained == all("a", "old")).then_some(())
+    })
+    .await;
+}
+
 /// The fetch at the empty hub ends after the bridge has begun to publish there.
 #[tokio::test]
 #[ignore = "long suite: it publishes at a fixed rate for seconds"]
