@@ -244,6 +244,24 @@ fn the_end_of_a_bridge_explains_one_window_of_copies_and_what_the_source_has_sen
 }
 
 #[test]
+fn a_cut_of_the_source_explains_a_copy_of_each_message_that_the_source_repeats() {
+    let found = |node, sent: &[usize], copies: usize| {
+        let scenario = format!(
+            "profile replicas\nrate 100/s\n\
+             at 20s for 11s narrow database 64kbit/s\nat 30s for 1s cut {node}"
+        );
+        failures(&scenario, |history| {
+            (0..copies).for_each(|_| repeat_all(2_500..3_000, transfer(sent, 31))(history));
+        })
+    };
+    assert_eq!(found("plant", &[25, 31], 1), []);
+    assert_eq!(found("plant", &[25, 31], 2), [Anomaly::Doubled]);
+    assert_eq!(found("plant", &[25], 1), [Anomaly::Doubled]);
+    assert_eq!(found("plant", &[25, 26], 1), [Anomaly::Doubled]);
+    assert_eq!(found("cloud", &[25, 31], 1), [Anomaly::Doubled]);
+}
+
+#[test]
 fn only_a_kill_explains_copies_of_acknowledged_messages_and_only_of_the_last_second() {
     let found = |kind, numbers| {
         let scenario = format!("rate 100/s\nat 30s for 1s {kind} bridge");

@@ -3,6 +3,8 @@
 //! A fault explains copies only of the messages that were on their way during it. A lost connection
 //! explains one window of them. When a bridge ends, it also explains copies of the messages that the
 //! source has sent again, and of the messages whose delivery was not yet on disk.
+//! A lost connection to the source explains one copy for each time that the source has sent a
+//! message again.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -26,12 +28,15 @@ impl FlowJudge<'_> {
         let max_replays = 2 * self.faults.iter().map(interruptions).sum::<u64>();
         let (mut previous, mut replays) = (BTreeMap::new(), BTreeMap::<usize, u64>::new());
         let mut explained = BTreeMap::<(usize, usize), u64>::new();
+        let mut duplicates = BTreeMap::<usize, usize>::new();
         for (number, receipt) in &self.arrivals {
             let sent = &self.published[*number];
             let Some(before) = previous.insert(number, *receipt) else {
                 continue;
             };
             let before = self.arrived_by(*number, before);
+            let duplicates = duplicates.entry(*number).or_default();
+            *duplicates += 1;
             let replays = replays.entry(*number).or_default();
             let is_replay = self.may_replay(sent, receipt) && *replays < max_replays;
             *replays += u64::from(is_replay);
@@ -46,7 +51,9 @@ impl FlowJudge<'_> {
                 if excuse.is_some() || !was_on_its_way || *copies >= 2 * interruptions(fault) {
                     continue;
                 }
-                if !self.was_unacknowledged(*number, before, fault) {
+                if !self.was_unacknowledged(*number, before, fault)
+                    && !self.was_redelivered(*number, *duplicates, fault)
+                {
                     let Some(fewer) = left.checked_sub(1) else {
                         continue;
                     };
@@ -60,7 +67,8 @@ impl FlowJudge<'_> {
         }
     }
 
-    /// Why `fault` can make duplicates, and how many beside those of [`Self::was_unacknowledged`].
+    /// Why `fault` can make duplicates, and how many beside those of [`Self::was_unacknowledged`]
+    /// and [`Self::was_redelivered`].
     fn repeats(&self, fault: &TimedFault) -> (Exception, u64) {
         let profile = self.plan.profile;
         let window = profile
@@ -101,6 +109,13 @@ impl FlowJudge<'_> {
             FaultKind::Halt => fault.node.is_bridge() && self.plan.profile.has_replicas(),
             _ => false,
         }
+    }
+
+    /// Whether `fault` is at the source, and the source has repeated this message at least `times`
+    /// times, the last time after `fault` began.
+    fn was_redelivered(&self, number: usize, times: usize, fault: &TimedFault) -> bool {
+        let sent = self.transfer(number).into_iter().flat_map(|it| &it.sent);
+        fault.node == self.flow.from && sent.skip(times).any(|at| fault.start <= *at)
     }
 
     /// Whether `fault` has ended a bridge while the source or the store still had this message,
