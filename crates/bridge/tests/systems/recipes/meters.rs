@@ -15,13 +15,15 @@ async fn database(tables: &str) -> Postgres {
     database
 }
 
+/// Waits until `query` gives `rows`. A busy machine needs minutes for 10,000 meters, so the time
+/// limit begins again whenever the result changes.
 async fn until_rows(database: &Postgres, query: &str, rows: &str) {
-    wait_for(
-        &format!("{query} gives `{rows}`"),
-        3 * TIMEOUT,
-        async || (database.sql(query).await == rows).then_some(()),
-    )
-    .await;
+    let mut found = database.sql(query).await;
+    while found != rows {
+        let what = format!("{query} gives `{rows}` instead of `{found}`");
+        let changed = async || Some(database.sql(query).await).filter(|now| *now != found);
+        found = wait_for(&what, 3 * TIMEOUT, changed).await;
+    }
 }
 
 #[tokio::test]
@@ -239,6 +241,19 @@ async fn count_while_ending(kills: bool) -> (Recipe, Plant) {
     (recipe, plant)
 }
 
+async fn until_received(recipe: &Recipe, readings: u64) {
+    wait_for(
+        &format!("{readings} readings arrive"),
+        TIMEOUT,
+        async || {
+            let metrics = recipe.bridge.metrics().await;
+            let received = metrics.whole("bridge_source_received_total", &[]);
+            (received >= Some(readings)).then_some(())
+        },
+    )
+    .await;
+}
+
 async fn until_equal(database: &Postgres, [expected, stored]: [&str; 2]) {
     let count = database
         .sql(&format!("SELECT count(*) FROM ({expected}) counted"))
@@ -316,12 +331,7 @@ async fn i38_a_full_queue_wrong_clocks_a_reload_failovers_and_a_retirement_chang
     plant.publish(3..5).await;
     // The first windows close in the fourth turn. A slow machine needs long for the turns before it.
     for turn in 1..=3 {
-        wait_for(&format!("turn {turn} is read"), TIMEOUT, async || {
-            let metrics = pair[0].bridge.metrics().await;
-            let received = metrics.whole("bridge_source_received_total", &[]);
-            (received >= Some(turn * plant.meters)).then_some(())
-        })
-        .await;
+        until_received(&pair[0], turn * plant.meters).await;
     }
     until_status(&pair[0].installation, "queue_full").await;
     edit(&pair, "max_entries: 100", "max_entries: 100000").await;
@@ -336,7 +346,15 @@ async fn i38_a_full_queue_wrong_clocks_a_reload_failovers_and_a_retirement_chang
         } else {
             ending.kill().await;
         }
-        until_status(&pair[1 - active].installation, r#""state": "subscribed""#).await;
+        // Mosquitto 2.0.11 may answer the SUBSCRIBE only behind its whole backlog. So the time limit
+        // is for each turn of that backlog.
+        let successor = &pair[1 - active];
+        for turn in 1.. {
+            tokio::select! {
+                _ = until_status(&successor.installation, r#""state": "subscribed""#) => break,
+                () = until_received(successor, turn * plant.meters) => {}
+            }
+        }
         pair[active].bridge = pair[active].installation.bridge(PROGRAM).start().await;
     }
     edit(&pair, "  readings:\n", "  readings:\n    retired: true\n").await;
