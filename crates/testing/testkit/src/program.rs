@@ -13,11 +13,12 @@ use tokio::process::{Child, Command};
 /// machine.
 pub(crate) const ERLANG_FLAGS: &str = "+S 1:1 +A 4 +sbwt none +sbwtdcpu none +sbwtdio none";
 
-/// A program and all processes that it starts. They are killed on drop.
+/// A program and all processes that it starts. They are killed on drop, and when this process ends.
 #[derive(Debug)]
 pub(crate) struct Server {
     child: Child,
     log: PathBuf,
+    _watchdog: Child,
 }
 
 impl Server {
@@ -37,6 +38,7 @@ impl Server {
             .spawn()
             .unwrap_or_else(|error| panic!("{command:?} cannot be executed: {error}"));
         Self {
+            _watchdog: watchdog(&child),
             child,
             log: log.to_owned(),
         }
@@ -108,6 +110,23 @@ impl Server {
     }
 }
 
+/// Starts a shell that kills the process group of `leader` when the input of the shell is closed.
+///
+/// Ctrl-C or a time limit ends a test without running `drop`, and that signal does not reach other
+/// process groups. But the system closes the pipes of the test.
+fn watchdog(leader: &Child) -> Child {
+    let group = leader.id().and_then(|id| i32::try_from(id).ok());
+    Command::new("sh")
+        // A halted group gets SIGHUP and SIGCONT when its parent ends.
+        .args(["-c", "trap '' HUP; read line; kill -s KILL 0"])
+        .stdin(Stdio::piped())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .process_group(group.expect("the leader has not been waited for"))
+        .spawn()
+        .expect("the shell starts")
+}
+
 /// A command for a program that has to be installed.
 pub(crate) fn installed(name: &str) -> Command {
     Command::new(
@@ -151,5 +170,22 @@ pub(crate) fn word_after(log: &str, text: &str) -> String {
 impl Drop for Server {
     fn drop(&mut self) {
         self.signal_all(Signal::KILL);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_server_and_its_children_end_when_the_pipe_to_the_watchdog_is_closed() {
+        let mut command = Command::new("sh");
+        command.args(["-c", "sleep 120 & sleep 120"]);
+        command.stdout(Stdio::piped()).process_group(0);
+        let server = command.spawn().unwrap();
+        drop(watchdog(&server));
+        // The output ends only when all processes have ended.
+        let ended = tokio::time::timeout(Duration::from_secs(60), server.wait_with_output());
+        assert!(!ended.await.unwrap().unwrap().status.success());
     }
 }
