@@ -264,12 +264,10 @@ async fn until_equal(database: &Postgres, [expected, stored]: [&str; 2]) {
         &count,
     )
     .await;
-    until_rows(
-        database,
-        &format!("({expected}) EXCEPT ({stored}) LIMIT 9"),
-        "",
-    )
-    .await;
+    // The count shows progress while the nine examples stay the same.
+    let missing = format!("({expected}) EXCEPT ({stored})");
+    let examples = format!("SELECT count(*) OVER (), * FROM ({missing}) missing LIMIT 9");
+    until_rows(database, &examples, "").await;
 }
 
 #[tokio::test]

@@ -262,6 +262,17 @@ fn a_cut_of_the_source_explains_a_copy_of_each_message_that_the_source_repeats()
 }
 
 #[test]
+fn the_repeats_of_a_source_use_up_the_window_of_copies_that_its_cut_explains() {
+    let scenario = "profile replicas\nrate 100/s\n\
+                    at 20s for 11s narrow database 64kbit/s\nat 30s for 1s cut plant";
+    let found = failures(scenario, |history| {
+        repeat_all(2_500..2_800, transfer(&[25, 31], 31))(history);
+        repeat_all(2_800..2_801, transfer(&[28], 31))(history);
+    });
+    assert_eq!(found, [Anomaly::Doubled]);
+}
+
+#[test]
 fn only_a_kill_explains_copies_of_acknowledged_messages_and_only_of_the_last_second() {
     let found = |kind, numbers| {
         let scenario = format!("rate 100/s\nat 30s for 1s {kind} bridge");

@@ -51,13 +51,11 @@ impl FlowJudge<'_> {
                 if excuse.is_some() || !was_on_its_way || *copies >= 2 * interruptions(fault) {
                     continue;
                 }
-                if !self.was_unacknowledged(*number, before, fault)
-                    && !self.was_redelivered(*number, *duplicates, fault)
-                {
-                    let Some(fewer) = left.checked_sub(1) else {
+                if !self.was_unacknowledged(*number, before, fault) {
+                    if *left == 0 && !self.was_redelivered(*number, *duplicates, fault) {
                         continue;
-                    };
-                    *left = fewer;
+                    }
+                    *left = left.saturating_sub(1);
                 }
                 (excuse, *copies) = (Some(*exception), *copies + 1);
             }
@@ -67,8 +65,8 @@ impl FlowJudge<'_> {
         }
     }
 
-    /// Why `fault` can make duplicates, and how many beside those of [`Self::was_unacknowledged`]
-    /// and [`Self::was_redelivered`].
+    /// Why `fault` can make duplicates, and how many beside those of [`Self::was_unacknowledged`].
+    /// Those of [`Self::was_redelivered`] count towards that number, but may exceed it.
     fn repeats(&self, fault: &TimedFault) -> (Exception, u64) {
         let profile = self.plan.profile;
         let window = profile
