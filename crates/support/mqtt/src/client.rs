@@ -761,7 +761,7 @@ impl<C> Client<C> {
             return KeepAliveStatus::Overdue;
         }
         let (ping, pulse) = self.keep_alive.check(now, listen, probe);
-        if ping {
+        if ping || self.progress.should_measure_round_trip(now) {
             self.ping(now);
         }
         pulse

@@ -21,6 +21,10 @@ const PROBE_AFTER: Duration = Duration::from_secs(2);
 /// The shortest time in which a busy broker has to answer. With [`PROBE_AFTER`], this leaves three
 /// seconds to reconnect before 100 messages/s have filled the default queue of Mosquitto.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
+/// A pause of the broker can cause a longer round trip, so a busy connection measures it again.
+const LONG_ROUND_TRIP: Duration = Duration::from_secs(1);
+/// The time from an answer to the next PINGREQ that measures a long round trip.
+const MEASURE_EVERY: Duration = Duration::from_secs(10);
 /// What each message adds to the load, a leaky bucket that drains in real time.
 const LOAD_PER_MESSAGE: Duration = Duration::from_millis(500);
 /// From this load on, the connection is busy until the load has drained.
@@ -65,8 +69,10 @@ pub(crate) struct ConnectionProgress {
     last_write: Duration,
     /// By how many bytes the window for QoS 0 is larger than [`MIN_WINDOW`].
     extra_window: u64,
-    /// The time from CONNECT to CONNACK.
+    /// The shortest time in which the broker has answered the CONNECT or a request.
     round_trip: Duration,
+    /// When a [`LONG_ROUND_TRIP`] is measured again.
+    measure_at: Duration,
     /// When the load will have drained.
     drained: Duration,
     busy_until: Duration,
@@ -223,7 +229,10 @@ impl ConnectionProgress {
             self.restart_answer_timer(now);
         }
         let bytes = request.counts.qos0_bytes - self.confirmed.qos0_bytes;
-        if now.saturating_sub(request.sent) > TARGET_DELAY + self.round_trip {
+        let delay = now.saturating_sub(request.sent);
+        self.round_trip = self.round_trip.min(delay);
+        self.measure_at = now + MEASURE_EVERY;
+        if delay > TARGET_DELAY + self.round_trip {
             self.extra_window = self.extra_window.saturating_sub(bytes);
         } else if self.unconfirmed_qos0_bytes() >= self.extra_window / 2 {
             self.extra_window = (self.extra_window + bytes).min(MAX_WINDOW - MIN_WINDOW);
@@ -294,8 +303,14 @@ impl ConnectionProgress {
             .then(|| self.answer_timer_start.saturating_add(timeouts.answer))
     }
 
-    /// When to ping a broker that was last `last_received` at this instant, and how long to wait
-    /// then.
+    /// Whether a PINGREQ should measure the round trip now. That ping has no deadline of its own.
+    pub(crate) fn should_measure_round_trip(&self, now: Duration) -> bool {
+        self.round_trip > LONG_ROUND_TRIP
+            && self.is_confirmed()
+            && (self.measure_at..self.busy_until).contains(&now)
+    }
+
+    /// When to ping a broker that has been silent since `last_received`, and how long to wait then.
     pub(crate) fn probe(&self, last_received: Duration, timeouts: Timeouts) -> PingDeadline {
         let mut probe = PingDeadline::IDLE;
         let next = self.in_transit.front();

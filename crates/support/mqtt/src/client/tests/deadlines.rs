@@ -29,6 +29,20 @@ impl SlowLink {
         }
     }
 
+    /// A line that carries nothing, after the broker has needed `delay` to accept the connection.
+    fn with_connack_after(delay: Duration) -> Self {
+        let mut talk = ClientHarness::before(Protocol::V5);
+        talk.client.connect(&Connect::new("c"), true, talk.now);
+        talk.said();
+        talk.now += delay;
+        let mut line = Self {
+            talk,
+            ..Self::of_kbit(0)
+        };
+        line.hears(&codec::RawPacket::ConnAck(codec::RawConnAck::default()));
+        line
+    }
+
     fn publish(&mut self, qos: QoS, bytes: usize) {
         let message = Message {
             payload: vec![0; bytes].into(),
@@ -185,6 +199,19 @@ fn a_busy_source_that_falls_silent_is_dead_after_seven_seconds() {
 }
 
 #[test]
+fn a_late_connack_does_not_delay_the_end_of_a_connection_that_falls_silent_later() {
+    for (still_slow_for, pings) in [(0, 1), (8, 2)] {
+        let mut line = SlowLink::with_connack_after(SECOND * 8);
+        line.run(still_slow_for, |line| line.receive(10));
+        line.bytes_per_tick = 1_000;
+        let end = line.run(30, |line| line.receive(10));
+        assert_eq!((end, line.pings), (None, pings));
+        line.bytes_per_tick = 0;
+        assert!(matches!(line.wait(60), Some((_, 6..=7))));
+    }
+}
+
+#[test]
 fn a_source_is_still_busy_after_a_reconnect_until_it_has_been_silent_twice() {
     let mut line = SlowLink::of_kbit(0);
     line.receive(100);
@@ -254,14 +281,13 @@ fn rare_messages_cause_no_pings_also_after_a_burst() {
 
 #[test]
 fn i28_a_far_broker_gets_more_time_for_its_answer() {
-    let mut line = SlowLink::of_kbit(0);
-    line.talk = ClientHarness::before(Protocol::V5);
-    line.talk
-        .client
-        .connect(&Connect::new("c"), true, line.talk.now);
-    line.talk.now += SECOND * 6;
-    line.hears(&codec::RawPacket::ConnAck(codec::RawConnAck::default()));
-    line.receive(100);
+    let mut line = SlowLink::with_connack_after(SECOND * 6);
+    // A second measurement shows that the broker is really far away.
+    line.run(7, |line| line.receive(10));
+    line.hears(&PingResp);
+    line.run(9, |line| line.receive(10));
+    assert_eq!(line.pings, 1);
+    line.receive(1);
     assert!(matches!(
         line.wait(60),
         Some((KeepAliveStatus::Dead(_), 19))
