@@ -90,8 +90,10 @@ async fn run_in_namespaces(script: &str, bridge: &str, test: impl Future<Output 
     let path = env::join_paths(conda.into_iter().chain(debian)).expect("folders without a colon");
     let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/containers");
     let thread = thread::current();
-    let mut command = Command::new("unshare");
+    // `unshare` ignores Ctrl-C, so it would outlive an interrupted test.
+    let mut command = Command::new("setpriv");
     command
+        .args(["--pdeathsig", "KILL", "unshare"])
         .args("--net --mount --pid --uts --ipc --fork --kill-child --mount-proc bash".split(' '))
         .arg(scripts.join(script))
         .arg(env::current_exe().expect("the test program has a path"))
