@@ -89,13 +89,14 @@ pub fn run() -> Result<()> {
         Task::Dist(args) => dist::run(&args),
         Task::Screenshots => screenshots::run(),
         Task::Setup => setup::run(),
+        // Each message of these runs passes the proxies of the harness.
+        Task::Chaos(_) => become_harness(build::Build::Optimized),
         Task::Bench(_)
         | Task::Brokers(_)
-        | Task::Chaos(_)
         | Task::Record
         | Task::Schemathesis
         | Task::Spec
-        | Task::Transports(_) => become_harness(),
+        | Task::Transports(_) => become_harness(build::Build::Plain),
     }
 }
 
@@ -112,8 +113,8 @@ pub fn exit_code(result: Result<()>) -> ExitCode {
 
 /// Builds the harness and replaces this process by it, so that signals reach it. The working
 /// directory stays, because arguments may be relative paths.
-fn become_harness() -> Result<()> {
-    let harness = build::binary("bridge-harness", build::Build::Plain)?;
+fn become_harness(kind: build::Build) -> Result<()> {
+    let harness = build::binary("bridge-harness", kind)?;
     let mut command = Command::new(&harness);
     step::without_package_variables(&mut command);
     Err(command.args(std::env::args_os().skip(1)).exec())
