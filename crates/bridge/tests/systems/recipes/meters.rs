@@ -128,6 +128,8 @@ const COMPARISONS: [[&str; 2]; 3] = [
 ];
 
 const ROUNDS: u64 = 9;
+/// A time limit begins again after this many readings, because these tests judge sums and not a rate.
+const READINGS_PER_WAIT: usize = 500;
 
 /// Meters with their broker and their database. Each one sends nine readings, 15 s apart; those of the meters with
 /// odd numbers change places. The variable `METERS` sets their number.
@@ -328,8 +330,8 @@ async fn i38_a_full_queue_wrong_clocks_a_reload_failovers_and_a_retirement_chang
     publish(&plant.broker, &without_clocks).await;
     plant.publish(3..5).await;
     // The first windows close in the fourth turn. A slow machine needs long for the turns before it.
-    for turn in 1..=3 {
-        until_received(&pair[0], turn * plant.meters).await;
+    for readings in (0..=3 * plant.meters).step_by(READINGS_PER_WAIT) {
+        until_received(&pair[0], readings).await;
     }
     until_status(&pair[0].installation, "queue_full").await;
     edit(&pair, "max_entries: 100", "max_entries: 100000").await;
@@ -345,12 +347,12 @@ async fn i38_a_full_queue_wrong_clocks_a_reload_failovers_and_a_retirement_chang
             ending.kill().await;
         }
         // Mosquitto 2.0.11 may answer the SUBSCRIBE only behind its whole backlog. So the time limit
-        // is for each turn of that backlog.
+        // is for each part of that backlog.
         let successor = &pair[1 - active];
-        for turn in 1.. {
+        for readings in (1..).step_by(READINGS_PER_WAIT) {
             tokio::select! {
                 _ = until_status(&successor.installation, r#""state": "subscribed""#) => break,
-                () = until_received(successor, turn * plant.meters) => {}
+                () = until_received(successor, readings) => {}
             }
         }
         pair[active].bridge = pair[active].installation.bridge(PROGRAM).start().await;
