@@ -280,6 +280,7 @@ impl StatusReader {
         let of_service =
             of_service.map(|one| diagnosis::with_bindings(one, topology.bindings.keys()));
         symptoms.splice(0..0, of_service);
+        memory.conditions.note_standby(service.standby, now.wall);
         status.conditions = memory.conditions.update(symptoms, now);
         status
     }

@@ -9,6 +9,7 @@ mod store;
 
 use std::time::Duration;
 
+use bridge_core::{Clock as _, SystemClock};
 use bridge_testkit::{BindingLedger, numbered, wait_for, wait_until};
 use tokio::time::Instant;
 
@@ -123,6 +124,24 @@ async fn each_of_a_pair_tells_its_role_and_who_holds_the_lease() {
     assert!(active["lease_token"].is_u64(), "{active}");
     assert!(active["lease_holder"].is_string(), "{active}");
     assert_eq!(active["lease_holder"], standby["lease_holder"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_outage_begins_at_the_takeover_for_a_replica_that_was_on_standby() {
+    let mut pair = Pair::with_lease(Store::file(), Destination::OfEach, LONG_TTL).await;
+    let active = pair.active().await;
+    pair.source.kill().await;
+    assert_eq!(pair.condition(active.other(), "source_down").await, None);
+    let before_takeover = SystemClock::new().wall().to_string();
+    pair.terminate(active).await;
+    let down = wait_for(
+        "the other replica reports the outage",
+        TIMEOUT,
+        async || pair.condition(active.other(), "source_down").await,
+    )
+    .await;
+    let since = down["since"].as_str().unwrap();
+    assert!(since >= before_takeover.as_str(), "{down}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bridge_core::{
     AdmissionError, Answer, Backoff, Clock, LinkState, ManualClock, Permit, QoS, Sink, Source,
-    SourceState, Timestamp, Unanswered,
+    SourceConnection, SourceState, Timestamp, Unanswered,
 };
 use bridge_testkit::{
     Behaviour, PublishReply, RawAckKind, RawConnAck, RawPacket, RawPublish, ScriptedBroker,
@@ -373,4 +373,18 @@ async fn packet_ids_are_forgotten_if_another_replica_had_the_lease() {
     stage.grant(3);
     settle(&stage, &reader, 1).await;
     reader.close().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_session_that_has_its_lease_no_longer_says_that_it_waits_for_it() {
+    let mut stage = Stage::new(Behaviour::default());
+    // This broker never answers the CONNECT.
+    stage.broker = ScriptedBroker::in_memory(|mut connection| async move {
+        while connection.read_packet().await.is_some() {}
+    });
+    let reader = stage.reader();
+    let says = |start| reader.outage().unwrap().reason.starts_with(start);
+    wait_until("it waits", DEADLINE, || says("waiting for the lease")).await;
+    stage.grant(1);
+    wait_until("it connects", DEADLINE, || says("connecting")).await;
 }

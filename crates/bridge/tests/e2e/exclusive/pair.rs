@@ -132,10 +132,21 @@ impl Pair {
 
     /// The answer of the replica to `GET /api/v1/bridge`.
     pub(crate) async fn told(&self, who: Who) -> Value {
+        self.get(who, "/api/v1/bridge").await
+    }
+
+    /// The first condition of this type that the replica has now.
+    pub(crate) async fn condition(&self, who: Who, kind: &str) -> Option<Value> {
+        let answer = self.get(who, "/api/v1/conditions").await;
+        let mut conditions = answer["items"].as_array().unwrap().iter();
+        conditions.find(|it| it["type"] == kind).cloned()
+    }
+
+    async fn get(&self, who: Who, path: &str) -> Value {
         let bearer = format!("Bearer {TOKEN}");
         let headers = [("authorization", bearer.as_str())];
         let port = self.instances[&who].admin.port();
-        let asked = http::request(port, "GET", "/api/v1/bridge", &headers, "").await;
+        let asked = http::request(port, "GET", path, &headers, "").await;
         serde_json::from_str(&asked.unwrap().body).unwrap()
     }
 

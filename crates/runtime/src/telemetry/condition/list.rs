@@ -55,7 +55,13 @@ pub(crate) type ConditionKey = (ConditionType, String);
 
 /// The conditions of the present and of the last seconds.
 #[derive(Debug, Default)]
-pub(crate) struct ConditionList(BTreeMap<ConditionKey, ListEntry>);
+pub(crate) struct ConditionList {
+    entries: BTreeMap<ConditionKey, ListEntry>,
+    /// The sessions that are on standby.
+    standby: BTreeSet<Name>,
+    /// When the latest standby of each session ended.
+    active_since: BTreeMap<Name, Timestamp>,
+}
 
 /// Times are monotonic.
 #[derive(Debug)]
@@ -73,26 +79,52 @@ struct ListEntry {
 // === impl ConditionList ===
 
 impl ConditionList {
+    /// Notes which sessions are on standby `now`. They are not meant to be connected, so this time
+    /// does not count as an outage when the replica takes over.
+    pub(crate) fn note_standby(&mut self, sessions: BTreeSet<Name>, now: Timestamp) {
+        for name in self.standby.difference(&sessions) {
+            self.active_since.insert(name.clone(), now);
+        }
+        self.standby = sessions;
+    }
+
+    /// When the symptom began. The outage of a session begins no earlier than the end of its standby.
+    fn beginning(&self, symptom: &Symptom, now: Timestamp) -> Option<Timestamp> {
+        let is_outage = matches!(
+            symptom.kind,
+            ConditionType::SourceDown | ConditionType::DestinationDown
+        );
+        if !is_outage {
+            return symptom.since;
+        }
+        let sessions = symptom.sessions.iter();
+        let takeovers = sessions.filter_map(|name| self.active_since.get(name).copied());
+        // A takeover lies in the future if the clock was set back since.
+        let past = takeovers.filter(|at| *at <= now);
+        Some(past.fold(symptom.since?, Ord::max))
+    }
+
     /// Returns the conditions for these symptoms, the most severe one first.
     pub(crate) fn update(&mut self, symptoms: Vec<Symptom>, now: ClockReading) -> Vec<Condition> {
         let mut causes: BTreeMap<_, Vec<Symptom>> = BTreeMap::new();
-        for symptom in symptoms.into_iter().filter(|one| one.events != Some(0)) {
+        for mut symptom in symptoms.into_iter().filter(|one| one.events != Some(0)) {
+            symptom.since = self.beginning(&symptom, now.wall);
             let key = (symptom.kind, symptom.summary.clone());
             causes.entry(key).or_default().push(symptom);
         }
         // Only the log still needs an entry whose cause is gone.
-        self.0.retain(|key, entry| {
+        self.entries.retain(|key, entry| {
             entry.is_present = false;
             causes.contains_key(key)
                 || entry.logged.is_some()
                 || now.monotonic < entry.last_seen + LOG_END_AFTER
         });
         for (key, symptoms) in causes {
-            let before = self.0.remove(&key);
+            let before = self.entries.remove(&key);
             let entry = ListEntry::new(&key, &symptoms, before, now);
-            self.0.insert(key, entry);
+            self.entries.insert(key, entry);
         }
-        let present = self.0.values().filter(|entry| entry.is_present);
+        let present = self.entries.values().filter(|entry| entry.is_present);
         let mut conditions: Vec<_> = present.map(|entry| entry.condition.clone()).collect();
         conditions.sort_by_key(|condition| condition.severity);
         conditions
@@ -101,7 +133,7 @@ impl ConditionList {
     /// The conditions that hold now, and whose beginning is in the log.
     pub(crate) fn logged(&self) -> BTreeMap<ConditionKey, Condition> {
         let logged = self
-            .0
+            .entries
             .iter()
             .filter(|(_, it)| it.is_present && it.logged.is_some());
         logged
@@ -111,7 +143,7 @@ impl ConditionList {
 
     /// What the log has not said yet about the latest [update](Self::update).
     pub(crate) fn take_changes(&mut self, now: ClockReading) -> Vec<ConditionChange> {
-        let changes = self.0.values_mut().filter_map(|entry| {
+        let changes = self.entries.values_mut().filter_map(|entry| {
             let (condition, first_seen) = (&entry.condition, entry.first_seen.monotonic);
             if !entry.is_present {
                 let has_ended = now.monotonic >= entry.last_seen + LOG_END_AFTER;
@@ -319,6 +351,34 @@ mod tests {
         );
         assert_eq!(condition.routes().len(), 40);
         assert_eq!(list.update(Vec::new(), at(9)), []);
+    }
+
+    #[test]
+    fn the_time_on_standby_is_not_part_of_an_outage() {
+        let plant: Name = "plant".parse().unwrap();
+        for kind in [ConditionType::SourceDown, ConditionType::DestinationDown] {
+            let down_since = |second| {
+                let symptom = Symptom::new(kind, "not connected".to_owned());
+                vec![symptom.of_session(&plant).since(at(second).wall)]
+            };
+            let mut list = ConditionList::default();
+            list.note_standby([plant.clone()].into(), at(99).wall);
+            for (second, logged) in [(100, 0), (101, 0), (102, 1)] {
+                list.note_standby(BTreeSet::new(), at(second).wall);
+                let conditions = list.update(down_since(0), at(second));
+                assert_eq!(conditions[0].since, at(100).wall);
+                assert_eq!(list.take_changes(at(second)).len(), logged);
+            }
+            // The time stays if another condition, such as a pause, has hidden this one meanwhile.
+            for second in 103..150 {
+                list.update(Vec::new(), at(second));
+                list.take_changes(at(second));
+            }
+            assert_eq!(list.update(down_since(0), at(150))[0].since, at(100).wall);
+            // A later outage has the time that the session reports.
+            let conditions = list.update(down_since(200), at(201));
+            assert_eq!(conditions[0].since, at(200).wall);
+        }
     }
 
     #[test]

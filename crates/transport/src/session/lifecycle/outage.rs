@@ -7,6 +7,8 @@ use bridge_core::Outage;
 use super::SessionLifecycle;
 use crate::Endpoint;
 
+const WAITING_FOR_LEASE: &str = "waiting for the lease";
+
 impl SessionLifecycle {
     /// Records why there is no connection. `delay` is the time until the next attempt.
     pub(super) fn record_outage(&self, address: &Endpoint, reason: &str, delay: Duration) {
@@ -32,6 +34,9 @@ impl SessionLifecycle {
     pub(crate) fn record_attempt(&self) {
         self.counters.change_outage(|outage| {
             if let Some(outage) = outage {
+                if outage.reason == WAITING_FOR_LEASE {
+                    "connecting after the lease was granted".clone_into(&mut outage.reason);
+                }
                 outage.next_attempt = None;
             }
         });
@@ -41,7 +46,7 @@ impl SessionLifecycle {
     pub(crate) fn record_waiting_for_lease(&self) {
         self.counters.change_outage(|outage| {
             if let Some(outage) = outage {
-                "waiting for the lease".clone_into(&mut outage.reason);
+                WAITING_FOR_LEASE.clone_into(&mut outage.reason);
                 outage.next_attempt = None;
             }
         });
