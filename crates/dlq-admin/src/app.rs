@@ -136,6 +136,15 @@ impl AppState {
 pub(crate) struct OtherReplicas {
     pub(crate) views: Vec<ReplicaView>,
     pub(crate) conditions: Vec<ConditionView>,
-    /// For each one that is subscribed in a `$share` group and does not leave it, how long ago it has said so.
-    pub(crate) staying_ages: Vec<Duration>,
+    /// The latest report of each replica that is not silent.
+    pub(crate) reports: Vec<MemberReport>,
+}
+
+/// What another replica has last said about its place in the `$share` group.
+#[derive(Debug)]
+pub(crate) struct MemberReport {
+    /// Whether the replica is subscribed and does not leave.
+    pub(crate) stays: bool,
+    /// How long ago the replica said so.
+    pub(crate) age: Duration,
 }

@@ -501,12 +501,12 @@ async fn the_other_replicas_are_silent_while_the_database_is_away() {
 }
 
 #[tokio::test]
-async fn a_replica_that_is_not_subscribed_does_not_count_as_one_that_stays() {
+async fn a_replica_counts_as_one_that_stays_only_while_it_is_subscribed() {
     let (plant, database) = tokio::join!(Plant::start(), Postgres::start());
     let mut line = Proxy::start(plant.source.port()).await;
     let behind = TestConfig::between(line.url(), plant.uplink.url()).topics(&["$share/group/t/#"]);
     let first = Member::sharing(&plant.config(), &database, 0).await;
-    let _second = Member::sharing(&behind, &database, 1).await;
+    let second = Member::sharing(&behind, &database, 1).await;
     line.refuse().await;
     line.cut(CutMode::Reset);
     wait_for("the first one knows of the outage", TIMEOUT, async || {
@@ -515,6 +515,18 @@ async fn a_replica_that_is_not_subscribed_does_not_count_as_one_that_stays() {
     })
     .await;
     first.refuses("leave", "no other replica stays").await;
+
+    line.accept().await;
+    wait_for("the second one is subscribed", TIMEOUT, async || {
+        let answer = second.bridge.get("/readyz?level=subscribed").await.unwrap();
+        (answer.status == 200).then_some(())
+    })
+    .await;
+    // For up to two seconds, the database still says that the second replica is not subscribed.
+    tokio::select! {
+        _ = first.run("leave") => {}
+        () = first.until_remaining(&["deletes its session"]) => {}
+    }
 }
 
 #[tokio::test]

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 
 use super::state;
-use crate::app::{AppState, OtherReplicas, POLL_INTERVAL};
+use crate::app::{AppState, MemberReport, OtherReplicas, POLL_INTERVAL};
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{Json, Query};
@@ -101,9 +101,10 @@ fn add_replica(others: &mut OtherReplicas, peer: PeerReplica, now: Timestamp) {
     let mut take = |field| shown.get_mut(field).map(Value::take);
     let (bindings, conditions) = (take("bindings"), take("conditions").unwrap_or_default());
     let role = if peer.age < MAX_SILENCE {
-        if take("stays") == Some(Value::Bool(true)) {
-            others.staying_ages.push(peer.age);
-        }
+        others.reports.push(MemberReport {
+            stays: take("stays") == Some(Value::Bool(true)),
+            age: peer.age,
+        });
         take("role").and_then(|role| serde_json::from_value(role).ok())
     } else {
         Some(ReplicaRole::Silent)
@@ -227,15 +228,65 @@ async fn check_leave(app: &AppState, force: bool) -> Result<(), Problem> {
     loop {
         let waited = announced.elapsed();
         synchronize_now(app).await?;
-        let youngest = app.others.lock().staying_ages.iter().min().copied();
-        match youngest {
-            Some(age) if age < waited => return Ok(()),
-            Some(_) => sleep(POLL_INTERVAL / 8).await,
-            None => break,
+        // A replica that is stopping exchanges nothing, so the ages of the reports would be wrong.
+        state::status(app)?;
+        let answer = another_stays(&app.others.lock().reports, waited);
+        match answer {
+            Some(true) => return Ok(()),
+            Some(false) => break,
+            None => sleep(POLL_INTERVAL / 8).await,
         }
     }
     let detail = "no other replica stays in the group and is subscribed, so the broker may keep no \
                   new messages; try again when another replica is ready, or confirm this with \
                   `mqtt-bridge leave --force`";
     Err(Problem::new(ProblemKind::LeaveRefused, detail))
+}
+
+/// Whether another replica stays in the group, or `None` if that is not known yet.
+///
+/// Only reports that are younger than `waited` count. A replica with an older report may have
+/// subscribed or been killed in the meantime.
+fn another_stays(reports: &[MemberReport], waited: Duration) -> Option<bool> {
+    let is_new = |report: &MemberReport| report.age < waited;
+    if reports.iter().any(|report| report.stays && is_new(report)) {
+        return Some(true);
+    }
+    reports.iter().all(is_new).then_some(false)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const WAITED: Duration = Duration::from_secs(1);
+
+    fn old(stays: bool) -> MemberReport {
+        let age = WAITED * 2;
+        MemberReport { stays, age }
+    }
+
+    fn new(stays: bool) -> MemberReport {
+        let age = WAITED / 2;
+        MemberReport { stays, age }
+    }
+
+    #[test]
+    fn a_report_from_before_the_call_neither_allows_nor_refuses_a_leave() {
+        assert_eq!(another_stays(&[old(true)], WAITED), None);
+        assert_eq!(another_stays(&[old(false)], WAITED), None);
+        assert_eq!(another_stays(&[new(false), old(false)], WAITED), None);
+    }
+
+    #[test]
+    fn one_replica_that_stays_is_enough_for_a_leave() {
+        let reports = [old(false), new(false), new(true)];
+        assert_eq!(another_stays(&reports, WAITED), Some(true));
+    }
+
+    #[test]
+    fn a_leave_is_refused_when_all_replicas_have_reported_and_none_stays() {
+        assert_eq!(another_stays(&[], WAITED), Some(false));
+        assert_eq!(another_stays(&[new(false)], WAITED), Some(false));
+    }
 }
