@@ -86,10 +86,14 @@ impl ConditionList {
             self.active_since.insert(name.clone(), now);
         }
         self.standby = sessions;
+        // A takeover lies in the future if the clock was set back since.
+        for takeover in self.active_since.values_mut() {
+            *takeover = now.min(*takeover);
+        }
     }
 
     /// When the symptom began. The outage of a session begins no earlier than the end of its standby.
-    fn beginning(&self, symptom: &Symptom, now: Timestamp) -> Option<Timestamp> {
+    fn beginning(&self, symptom: &Symptom) -> Option<Timestamp> {
         let is_outage = matches!(
             symptom.kind,
             ConditionType::SourceDown | ConditionType::DestinationDown
@@ -99,16 +103,14 @@ impl ConditionList {
         }
         let sessions = symptom.sessions.iter();
         let takeovers = sessions.filter_map(|name| self.active_since.get(name).copied());
-        // A takeover lies in the future if the clock was set back since.
-        let past = takeovers.filter(|at| *at <= now);
-        Some(past.fold(symptom.since?, Ord::max))
+        Some(takeovers.fold(symptom.since?, Ord::max))
     }
 
     /// Returns the conditions for these symptoms, the most severe one first.
     pub(crate) fn update(&mut self, symptoms: Vec<Symptom>, now: ClockReading) -> Vec<Condition> {
         let mut causes: BTreeMap<_, Vec<Symptom>> = BTreeMap::new();
         for mut symptom in symptoms.into_iter().filter(|one| one.events != Some(0)) {
-            symptom.since = self.beginning(&symptom, now.wall);
+            symptom.since = self.beginning(&symptom);
             let key = (symptom.kind, symptom.summary.clone());
             causes.entry(key).or_default().push(symptom);
         }
@@ -369,7 +371,7 @@ mod tests {
                 assert_eq!(conditions[0].since, at(100).wall);
                 assert_eq!(list.take_changes(at(second)).len(), logged);
             }
-            // The time stays if another condition, such as a pause, has hidden this one meanwhile.
+            // The outage still begins at the takeover after a pause has hidden it.
             for second in 103..150 {
                 list.update(Vec::new(), at(second));
                 list.take_changes(at(second));
@@ -378,6 +380,21 @@ mod tests {
             // A later outage has the time that the session reports.
             let conditions = list.update(down_since(200), at(201));
             assert_eq!(conditions[0].since, at(200).wall);
+        }
+    }
+
+    #[test]
+    fn an_outage_keeps_its_beginning_if_the_clock_was_set_back_after_a_takeover() {
+        let plant: Name = "plant".parse().unwrap();
+        let mut list = ConditionList::default();
+        list.note_standby([plant.clone()].into(), at(99).wall);
+        list.note_standby(BTreeSet::new(), at(100).wall);
+        list.note_standby(BTreeSet::new(), at(40).wall);
+        for second in [51, 101] {
+            let down = Symptom::new(ConditionType::SourceDown, "not connected".to_owned());
+            let down = down.of_session(&plant).since(at(50).wall);
+            list.note_standby(BTreeSet::new(), at(second).wall);
+            assert_eq!(list.update(vec![down], at(second))[0].since, at(50).wall);
         }
     }
 
