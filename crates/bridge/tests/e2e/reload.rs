@@ -12,12 +12,13 @@ mod sources;
 mod traffic;
 mod watcher;
 
+use std::cell::Cell;
 use std::fs;
 use std::time::Duration;
 
 use bridge_testkit::{
-    BridgeProcess, FeedLoad, Feeder, Installation, MessageCollector, Mosquitto, RawPublish,
-    numbered, wait_for, wait_until,
+    BridgeProcess, Installation, MessageCollector, Mosquitto, RawPublish, numbered, wait_for,
+    wait_until,
 };
 
 use crate::setup::{BRIDGE, TIMEOUT, publish, subscriber, until_live};
@@ -181,19 +182,28 @@ async fn another_topic_filter_of_a_session_loses_no_message_of_its_other_routes(
     let narrow = site.yaml();
     let wide = narrow.clone() + &route("all", "#", "{ session: cloud, topic: \"all/{topic}\" }");
     let narrow = narrow + "removed: [all/out]\n";
-    let load = FeedLoad {
-        messages: 20_000,
-        size: 64,
+    let (reloads, is_fed) = (Cell::new(0), Cell::new(false));
+    let feeding = async {
+        let mut fed = 0_u64;
+        while fed < 20_000 || reloads.get() < 3 {
+            let messages = (fed..fed + 1_000).map(|number| numbered("t", number, 64));
+            publish(site.source.port(), messages).await;
+            fed += 1_000;
+            // This limits the backlog at the source if a reload is slow.
+            collector.until(fed.saturating_sub(20_000), TIMEOUT).await;
+        }
+        is_fed.set(true);
+        fed
     };
-    let feeder = Feeder::start(site.source.port(), "t", load);
-    let mut reloads = 0;
-    while !feeder.is_finished() {
-        site.reload(if reloads % 2 == 0 { &wide } else { &narrow }, true)
-            .await;
-        reloads += 1;
-    }
-    assert!(reloads > 2, "{reloads}");
-    collector.until(load.messages, TIMEOUT).await;
+    let reloading = async {
+        let files = [&wide, &narrow].into_iter().cycle();
+        for file in files.take_while(|_| !is_fed.get()) {
+            site.reload(file, true).await;
+            reloads.set(reloads.get() + 1);
+        }
+    };
+    let (fed, ()) = tokio::join!(feeding, reloading);
+    collector.until(fed, TIMEOUT).await;
     assert_eq!(connects(&site.source, "plant"), 1);
 }
 

@@ -40,11 +40,6 @@ impl Feeder {
         }
     }
 
-    /// Whether the broker has acknowledged all messages.
-    pub fn is_finished(&self) -> bool {
-        self.task.is_finished()
-    }
-
     /// Waits until the broker has acknowledged all messages.
     ///
     /// # Panics
