@@ -1,6 +1,6 @@
 //! Actions and signatures with the trail in the database.
 
-use bridge_testkit::{RawClient, RawPublish, wait_for};
+use bridge_testkit::{RawClient, RawPublish, wait_for, wait_until};
 
 use crate::replicas::group::{ALLOWED, BRIDGE, Group, Reading, TIMEOUT};
 
@@ -123,5 +123,6 @@ async fn a_refused_checkpoint_and_an_unrecorded_reload_are_conditions_until_they
     for words in conditions {
         until(&group, words, false).await;
     }
-    assert!(replica.bridge.output().contains("config_change"));
+    let is_logged = || replica.bridge.output().contains("config_change");
+    wait_until("the change is logged", TIMEOUT, is_logged).await;
 }
