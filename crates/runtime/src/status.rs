@@ -352,7 +352,8 @@ impl StatusReader {
         for (route, spec, key, usage, lane) in bindings {
             let source = sources.get_mut(&route.source);
             let trend = memory.trends.entry(key.clone()).or_default();
-            let (reads, buffered) = (source.is_some(), throttles.get(&spec.sink).copied());
+            let reads = source.is_some() && route.feeds(spec);
+            let buffered = throttles.get(&spec.sink).copied();
             trend.update(&lane, usage.queue, reads, buffered, now.monotonic);
             let link = status.sinks.get(&spec.sink);
             let facts = BindingFacts {

@@ -221,10 +221,14 @@ pub(crate) async fn routes(
 ) -> Result<Json<List<RouteView>>, Problem> {
     query.end()?;
     let (described, status) = (app.bridge.described(), status(&app)?);
-    let bindings = status.bindings.iter();
-    let received: BTreeMap<_, _> = bindings
-        .filter_map(|binding| Some((&binding.key.route, binding.last_received?)))
-        .collect();
+    // A retired binding gets no new messages, so the route has the latest time of its bindings.
+    let mut received = BTreeMap::new();
+    for binding in &status.bindings {
+        if let Some(time) = binding.last_received {
+            let latest = received.entry(&binding.key.route).or_insert(time);
+            *latest = time.max(*latest);
+        }
+    }
     let routes = described.routes.iter().map(|route| {
         let refused = status
             .refused

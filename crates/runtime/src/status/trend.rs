@@ -49,7 +49,8 @@ pub(crate) struct QueueGrowth {
 }
 
 impl BindingTrend {
-    /// Notes the present state. `reads` is false while the source of the binding is on standby.
+    /// Notes the present state. `reads` is false while the binding gets no new messages, because it
+    /// is retired or its source is on standby.
     /// `throttled` is set while messages wait for a limit of the destination's session, and says how
     /// many the session has buffered.
     pub(crate) fn update(

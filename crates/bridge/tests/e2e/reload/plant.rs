@@ -433,7 +433,7 @@ impl Replica {
         eventually(async || self.get("bridge").await).await;
     }
 
-    async fn get(&self, path: &str) -> Result<Value, String> {
+    pub(super) async fn get(&self, path: &str) -> Result<Value, String> {
         let (path, token) = (format!("/api/v1/{path}"), format!("Bearer {TOKEN}"));
         let headers = [("Authorization", &*token)];
         let answer = http::request(self.admin.port(), "GET", &path, &headers, "").await;

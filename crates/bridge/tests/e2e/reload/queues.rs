@@ -255,6 +255,28 @@ async fn i33_steps_that_remember_work_beside_a_retired_binding() {
 }
 
 #[tokio::test]
+async fn a_retired_binding_does_not_make_its_route_look_silent() {
+    let first = File::with_one_route().edit("routes.r.expect_every: 1s");
+    let (plant, mut bridge, mut traffic) = Plant::running(&first).await;
+    traffic.send(1).await;
+    plant.until_complete(&bridge, &traffic).await;
+    bridge.apply(By::Reload, &first.edit(NEXT)).await;
+    // The retired binding has been without a message for longer than the new one.
+    let silent = bridge.until_condition("route_silent", "r/next").await;
+    assert_eq!(silent["bindings"].as_array().unwrap().len(), 1, "{silent}");
+
+    let last_received =
+        async || bridge.get("routes").await.unwrap()["items"][0]["last_received"].clone();
+    let before = last_received().await;
+    assert!(before.is_string(), "{before}");
+    traffic.send(1).await;
+    wait_for("a later time", TIMEOUT, async || {
+        (last_received().await != before).then_some(())
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn the_question_about_an_orphaned_queue_counts_its_messages_by_either_name() {
     let first = File::with_one_route();
     let (_plant, mut bridge, _) = Plant::with_backlog(&first, 10).await;
