@@ -179,7 +179,8 @@ fn render(
             messages can replace newer ones: mqtt-bridge record-values --config {file}\n  \
          3. Remove the `connection` blocks from Mosquitto ({blocks}), and restart it.\n     \
             This bridge uses the same client ids. Do it while the old bridge is connected, because\n     \
-            its queue is lost. To lose no message at all, see \"Coming from Mosquitto's bridge\".\n  \
+            its queue is lost. For one-way topics, there is a way without a gap:\n     \
+            see \"Coming from Mosquitto's bridge\".\n  \
          4. {start}\n"
     )?;
     Ok(text)

@@ -66,7 +66,7 @@ pub(crate) fn note(
         ),
         (
             outgoing > 0,
-            "retained messages of QoS 0 are sent with QoS 1, so only about 20 pass in one round trip; \
+            "retained messages of QoS 0 are sent with QoS 1, so only `max_in_flight` of them pass in one round trip; \
              `qos: 0` at the binding is faster, but a cut can then lose a value",
         ),
         (

@@ -78,8 +78,8 @@ fn larger_limit(
     let limit = broker.number(name, notes)?;
     if limit < default {
         let text = format!(
-            "`{name}` is not translated: a million messages or 1 GiB can wait for each route; `queue` at \
-             the bindings sets other limits"
+            "`{name}` is not translated: each route queues up to a million messages or 1 GiB; to change \
+             that, set `queue` at its binding"
         );
         notes.differs(&broker.get(name)?.line, text);
     }
@@ -269,6 +269,11 @@ impl ImportedRoute<'_> {
     /// Whether messages go to the remote broker with QoS 1 or 2.
     pub(crate) fn sends_acknowledged(&self) -> bool {
         self.direction != TopicDirection::In && self.qos > 0
+    }
+
+    /// Whether messages go to the remote broker with QoS 2.
+    pub(crate) fn sends_qos2(&self) -> bool {
+        self.sends_acknowledged() && self.qos == 2
     }
 
     /// Whether `back` is the other half of the same line, and `direction: both` can say so.

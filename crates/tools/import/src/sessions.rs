@@ -20,6 +20,9 @@ pub(crate) const EVENTS: &str = "events";
 /// The default of `max_packet_size`.
 const MAX_PACKET_SIZE: u64 = 4 << 20;
 
+/// The default of `max_inflight_messages` in Mosquitto.
+const STOCK_WINDOW: u64 = 20;
+
 /// Folders with the authorities that the operating system trusts.
 const SYSTEM_AUTHORITIES: [&str; 3] =
     ["/etc/ssl/certs", "/etc/pki/tls/certs", "/usr/lib/ssl/certs"];
@@ -206,11 +209,8 @@ impl SessionTranslator<'_> {
                         certificate; so does the import; to encrypt, write `mqtts://` and add `tls`";
             self.notes.differs(&option.line, text);
         }
-        let window = self.broker.number("max_inflight_messages", self.notes);
-        // In Mosquitto, 0 means no limit.
-        let window = window.map(|window| if window == 0 { 1_000 } else { window });
-        if let Some(window) = window.filter(|_| preset.is_none()) {
-            yaml.field("max_in_flight", window.min(65_535));
+        if let Some(window) = self.window().filter(|_| preset.is_none()) {
+            yaml.field("max_in_flight", window);
         }
         if let Some(bytes) = options.limit("bridge_max_packet_size", self.notes) {
             yaml.section("limits", |yaml| {
@@ -371,6 +371,28 @@ impl SessionTranslator<'_> {
             yaml.field("bridge_bit_fallback", true);
         }
         is_private
+    }
+
+    /// The `max_in_flight` of the remote session, if it is not the default.
+    fn window(&mut self) -> Option<u64> {
+        const NAME: &str = "max_inflight_messages";
+        let window = match self.broker.number(NAME, self.notes)? {
+            // In Mosquitto, 0 means no limit.
+            0 => 1_000,
+            window => window.min(65_535),
+        };
+        // The option is one of the local broker. On MQTT 3.1.1, the remote broker cannot say that it
+        // allows fewer messages.
+        let is_v5 = self.block.options.word("bridge_protocol_version") == Some("mqttv50");
+        if window > STOCK_WINDOW && !is_v5 && self.routes.iter().any(ImportedRoute::sends_qos2) {
+            let text = format!(
+                "`{NAME}` is not translated: by default, a remote Mosquitto loses messages of QoS 2 if more \
+                 than {STOCK_WINDOW} are unanswered; if the remote broker allows more, set `max_in_flight`"
+            );
+            self.notes.differs(&self.block.head.line, text);
+            return None;
+        }
+        Some(window)
     }
 
     fn timing(&mut self, yaml: &mut YamlWriter) {

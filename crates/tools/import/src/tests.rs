@@ -169,6 +169,27 @@ fn each_option_becomes_its_field() {
 }
 
 #[test]
+fn a_large_window_is_not_copied_where_the_remote_broker_could_lose_messages() {
+    for (window, lines, is_copied) in [
+        (1_000, "topic t out 2", false),
+        (0, "topic t both 2", false),
+        (21, "topic t out 1\ntopic u out 2", false),
+        (5, "topic t out 2", true),
+        (1_000, "topic t out 1\ntopic u in 2", true),
+        (
+            1_000,
+            "topic t out 2\nbridge_protocol_version mqttv50",
+            true,
+        ),
+    ] {
+        let translation = of_connection(&format!("{lines}\nmax_inflight_messages {window}"));
+        let has_field = fields(&translation).contains("max_in_flight");
+        let has_note = notes(&translation).contains("`max_inflight_messages` is not translated");
+        assert_eq!((has_field, has_note), (is_copied, !is_copied), "{lines}");
+    }
+}
+
+#[test]
 fn qos_0_is_kept_only_where_mosquitto_keeps_it() {
     for (lines, drops) in [
         ("", true),
