@@ -77,8 +77,8 @@ impl fmt::Display for TrailGap {
         match &self.cause {
             GapCause::Stopped => write!(
                 f,
-                "nothing was recorded {period}: the bridge did not run, had no messages, or its \
-                 trail was off"
+                "nothing was recorded {period}: the bridge did not run, had no messages, had its \
+                 trail turned off, or was restored from an earlier backup"
             ),
             GapCause::Off => write!(
                 f,

@@ -55,6 +55,15 @@ fn parse_rate(text: &str) -> Result<u32, InvalidArgument> {
 /// Starts the job, and follows it.
 pub(super) fn run(args: &ResendArgs) -> anyhow::Result<ExitCode> {
     let mut filter = args.selection.query()?;
+    let mut of_entries = args.selection.entries().map(|id| &id.binding);
+    if let Some(first) = of_entries.next()
+        && let Some(other) = of_entries.find(|it| *it != first)
+    {
+        let wrong = format!(
+            "these dead letters belong to {first} and to {other}; run `resend` once for each binding"
+        );
+        return Err(UsageError(wrong).into());
+    }
     let (route, binding) = match (filter.binding.take(), args.selection.entries().next()) {
         (Some(binding), _) => (filter.route.take(), binding),
         (None, Some(id)) => (

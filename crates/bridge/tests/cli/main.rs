@@ -402,6 +402,10 @@ fn a_wrong_command_line_is_explained() {
             vec!["check", "a.yaml", "--config", "b.yaml"],
             "cannot be used with",
         ),
+        (
+            vec!["resend", "energy~days~324", "energy~quarters~323"],
+            "belong to energy/days and to energy/quarters",
+        ),
     ] {
         let output = bridge(Path::new("/"), &args);
         assert_eq!(output.status.code(), Some(2), "{args:?}");

@@ -328,7 +328,7 @@ impl TableBuilder {
                     .count()
             });
             let message = format_args!(
-                "the rows {first} and {second} have the same key; a line with the names of the columns is no row"
+                "the rows {first} and {second} have the same key (the header line is not counted)"
             );
             return Err(invalid(message, "remove one of them"));
         }

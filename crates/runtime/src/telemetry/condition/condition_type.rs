@@ -121,10 +121,10 @@ condition_types! {
         "make the destination faster, raise `max_in_flight`, or raise the limits in `queue`";
     /// Messages wait for their second chance (I10).
     MessagesDeferred "messages_deferred", Warning, "BridgeDeadLetters",
-        "allow these topics at the destination, or create what is missing there, before the messages become dead letters; the log has its words, and `mqtt-bridge find --state deferred` lists them";
+        "allow these topics at the destination, or create what is missing there, before the messages become dead letters; the log has the error text of the destination, and `mqtt-bridge find --state deferred` lists them";
     /// Bindings have dead letters.
     DeadLetters "dead_letters", Warning, "BridgeDeadLetters",
-        "look at them with `mqtt-bridge dead-letters list`, remove the cause, then redrive or delete them; if the result of a step was refused, or `aggregate` could not add a reading, `dead-letters show` says how to resend the original";
+        "look at them with `mqtt-bridge dead-letters list`, remove the cause, then redrive or delete them; if a redrive cannot repair one, `dead-letters show` says why";
     /// A policy has recently dropped messages.
     MessagesDropped "messages_dropped", Warning, "BridgeMessagesDropped",
         "`mqtt-bridge find --state dropped` lists them; change the limit or the policy if this is not intended";
