@@ -20,7 +20,8 @@ routes:
         columns: { gateway: "{topic[1]}", seen: "{received}", status: "{payload}" }
         upsert: { key: [gateway], newest: seen }
 
-  # A gateway is silent when it has missed three reports.
+  # A gateway is silent when it has missed three reports. This route takes the retained statuses too,
+  # so that it also watches a gateway that fell silent before this bridge first started.
   silence:
     from: { session: centre, topics: ["fleet/+/status"] }
     steps:
