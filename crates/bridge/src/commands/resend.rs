@@ -55,15 +55,7 @@ fn parse_rate(text: &str) -> Result<u32, InvalidArgument> {
 /// Starts the job, and follows it.
 pub(super) fn run(args: &ResendArgs) -> anyhow::Result<ExitCode> {
     let mut filter = args.selection.query()?;
-    let mut of_entries = args.selection.entries().map(|id| &id.binding);
-    if let Some(first) = of_entries.next()
-        && let Some(other) = of_entries.find(|it| *it != first)
-    {
-        let wrong = format!(
-            "these dead letters belong to {first} and to {other}; run `resend` once for each binding"
-        );
-        return Err(UsageError(wrong).into());
-    }
+    check_entries(&args.selection, &filter)?;
     let (route, binding) = match (filter.binding.take(), args.selection.entries().next()) {
         (Some(binding), _) => (filter.route.take(), binding),
         (None, Some(id)) => (
@@ -116,6 +108,28 @@ pub(super) fn run(args: &ResendArgs) -> anyhow::Result<ExitCode> {
         }
         Ok(job.as_ref().map_or(exit::status(false), jobs::exit_status))
     })
+}
+
+/// A resend goes to one binding, so its ids, `--route` and `--binding` have to name the same one.
+fn check_entries(selection: &SelectionArgs, filter: &MessageQuery) -> Result<(), UsageError> {
+    let mut bindings = selection.entries().map(|id| &id.binding);
+    let Some(first) = bindings.next() else {
+        return Ok(());
+    };
+    if let Some(other) = bindings.find(|it| *it != first) {
+        return Err(UsageError(format!(
+            "these dead letters belong to {first} and to {other}; run `resend` once for each binding"
+        )));
+    }
+    let (route, binding) = (filter.route.as_deref(), filter.binding.as_deref());
+    if route.is_some_and(|it| it != first.route.as_str())
+        || binding.is_some_and(|it| it != first.binding.as_str())
+    {
+        return Err(UsageError(format!(
+            "these dead letters belong to {first}, and can be resent only there; leave out --route and --binding"
+        )));
+    }
+    Ok(())
 }
 
 /// Shows a dry run, and asks whether to send its messages. If so, returns the time of the count.

@@ -406,6 +406,14 @@ fn a_wrong_command_line_is_explained() {
             vec!["resend", "energy~days~324", "energy~quarters~323"],
             "belong to energy/days and to energy/quarters",
         ),
+        (
+            vec!["resend", "energy~days~324", "--binding", "energy/quarters"],
+            "belong to energy/days, and can be resent only there",
+        ),
+        (
+            vec!["resend", "energy~days~324", "--route", "other"],
+            "belong to energy/days, and can be resent only there",
+        ),
     ] {
         let output = bridge(Path::new("/"), &args);
         assert_eq!(output.status.code(), Some(2), "{args:?}");

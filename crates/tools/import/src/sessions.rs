@@ -209,7 +209,9 @@ impl SessionTranslator<'_> {
                         certificate; so does the import; to encrypt, write `mqtts://` and add `tls`";
             self.notes.differs(&option.line, text);
         }
-        if let Some(window) = self.window().filter(|_| preset.is_none()) {
+        if preset.is_none()
+            && let Some(window) = self.window()
+        {
             yaml.field("max_in_flight", window);
         }
         if let Some(bytes) = options.limit("bridge_max_packet_size", self.notes) {
@@ -381,7 +383,7 @@ impl SessionTranslator<'_> {
             0 => 1_000,
             window => window.min(65_535),
         };
-        // The option is one of the local broker. On MQTT 3.1.1, the remote broker cannot say that it
+        // This option belongs to the local broker. On MQTT 3.1.1, the remote broker cannot say that it
         // allows fewer messages.
         let is_v5 = self.block.options.word("bridge_protocol_version") == Some("mqttv50");
         if window > STOCK_WINDOW && !is_v5 && self.routes.iter().any(ImportedRoute::sends_qos2) {
@@ -389,7 +391,7 @@ impl SessionTranslator<'_> {
                 "`{NAME}` is not translated: by default, a remote Mosquitto loses messages of QoS 2 if more \
                  than {STOCK_WINDOW} are unanswered; if the remote broker allows more, set `max_in_flight`"
             );
-            self.notes.differs(&self.block.head.line, text);
+            self.notes.differs(&self.broker.get(NAME)?.line, text);
             return None;
         }
         Some(window)

@@ -187,6 +187,8 @@ fn a_large_window_is_not_copied_where_the_remote_broker_could_lose_messages() {
         let has_note = notes(&translation).contains("`max_inflight_messages` is not translated");
         assert_eq!((has_field, has_note), (is_copied, !is_copied), "{lines}");
     }
+    let cloud = "address thingsboard.cloud\ntopic t out 2\nmax_inflight_messages 100";
+    assert!(!notes(&of_connection(cloud)).contains("max_inflight_messages"));
 }
 
 #[test]

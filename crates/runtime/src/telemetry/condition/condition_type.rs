@@ -124,7 +124,7 @@ condition_types! {
         "allow these topics at the destination, or create what is missing there, before the messages become dead letters; the log has the error text of the destination, and `mqtt-bridge find --state deferred` lists them";
     /// Bindings have dead letters.
     DeadLetters "dead_letters", Warning, "BridgeDeadLetters",
-        "look at them with `mqtt-bridge dead-letters list`, remove the cause, then redrive or delete them; if a redrive cannot repair one, `dead-letters show` says why";
+        "look at them with `mqtt-bridge dead-letters list`, remove the cause, then redrive or delete them; a redrive cannot repair the result of a step or a reading that was too late, so use `resend` for those";
     /// A policy has recently dropped messages.
     MessagesDropped "messages_dropped", Warning, "BridgeMessagesDropped",
         "`mqtt-bridge find --state dropped` lists them; change the limit or the policy if this is not intended";
