@@ -92,7 +92,7 @@ services:
     restart: unless-stopped
 
   bridge-a:
-    image: mqtt-bridge:0.1.0
+    image: mqtt-bridge:0.2.0
     build: .
     # The hostname becomes a part of the client ids (`client_id_suffix: hostname`). It is set here so that it stays
     # the same when the container is created again. A persistent session needs that.
@@ -128,7 +128,7 @@ services:
 
   # The same as bridge-a, except for the name, the volume and the ports.
   bridge-b:
-    image: mqtt-bridge:0.1.0
+    image: mqtt-bridge:0.2.0
     # The same image. Without this line, Compose would look for it in a registry.
     build: .
     hostname: bridge-b

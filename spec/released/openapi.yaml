@@ -9,7 +9,7 @@ info:
   license:
     name: Apache-2.0
     identifier: Apache-2.0
-  version: "0.1.0"
+  version: "0.2.0"
 servers:
 - url: /
   description: This bridge
@@ -146,7 +146,8 @@ paths:
         the oldest first.
       description: |-
         The job takes only messages that the route takes, and reaches no other binding. It replaces no
-        newer retained value, and continues after a restart; then a few messages may come twice.
+        newer retained message, and continues after a restart; then a few messages may come twice. It is refused with
+        409 while the configuration file differs from what runs.
       operationId: resend
       parameters:
       - name: route
@@ -318,6 +319,63 @@ paths:
         payloads.
       operationId: list
       parameters:
+      - name: topic
+        in: query
+        description: A topic filter that matches the topic at the source or at the destination.
+        required: false
+        schema:
+          type: string
+        example: sensors/+/temperature
+      - name: contains
+        in: query
+        description: A text that the topic at the source or at the destination contains.
+        required: false
+        schema:
+          type: string
+      - name: text
+        in: query
+        description: |-
+          A text that the payload, a header or the topic contains, in capital or small letters.
+          This searches the archive, the queues and the dead letters.
+        required: false
+        schema:
+          type: string
+        example: "4711"
+      - name: where
+        in: query
+        description: |-
+          A jq expression that is `true` for the message, as in the step `filter`. It searches the same
+          places as `text`.
+        required: false
+        schema:
+          type: string
+        example: .order == 4711
+      - name: id
+        in: query
+        description: |-
+          The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+          or a resend have made from it.
+        required: false
+        schema:
+          type: string
+      - name: key
+        in: query
+        description: >-
+          The value that the `trail_key` of the route names. Its first 128 bytes are
+          compared.
+        required: false
+        schema:
+          type: string
+        example: ORDER-4711
+      - name: digest
+        in: query
+        description: >-
+          The BLAKE3 digest of the payload, as `b3sum` prints it. Its first 16 digits are
+          compared.
+        required: false
+        schema:
+          type: string
+          pattern: ^[0-9a-fA-F]{16,64}$
       - name: route
         in: query
         description: The name of the route.
@@ -330,41 +388,43 @@ paths:
         required: false
         schema:
           type: string
-      - name: reason
-        in: query
-        description: The reason why the message was given up.
-        required: false
-        schema:
-          type: string
-      - name: topic
-        in: query
-        description: A topic filter that matches the topic at the source.
-        required: false
-        schema:
-          type: string
-      - name: contains
-        in: query
-        description: A text that the topic at the source contains.
-        required: false
-        schema:
-          type: string
       - name: since
         in: query
-        description: "Given up at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
+        description: "Received at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
         required: false
         schema:
           type: string
       - name: until
         in: query
-        description: Given up before this time, or longer ago than this age.
+        description: Received before this time, or longer ago than this age.
         required: false
         schema:
           type: string
+      - name: state
+        in: query
+        description: "`in_progress`, `queued`, `deferred`, `dead_letter`, `delivered`, `merged` or `dropped`."
+        required: false
+        schema:
+          type: string
+      - name: reason
+        in: query
+        description: Only dead letters with this reason.
+        required: false
+        schema:
+          type: string
+        example: not_authorized
+      - name: entry
+        in: query
+        description: Only these dead letters or waiting messages, with commas between their ids.
+        required: false
+        schema:
+          type: string
+        example: telemetry~cloud~4711
       - name: message_id
         in: query
         description: >-
-          The id of the message. Each binding that has given it up has its own dead
-          letter.
+          Like `id`. Among dead letters, it leaves out those that were made from the
+          message.
         required: false
         schema:
           type: string
@@ -401,7 +461,9 @@ paths:
       tags:
       - dead letters
       summary: Delete dead letters. They cannot be restored.
-      description: The status is 200 if all of them were deleted, and 207 if one was not.
+      description: |-
+        Their payloads leave the store too. Their originals stay in the archive: see `POST /api/v1/messages/delete`.
+        The status is 200 if all of them were deleted, and 207 if one was not.
       operationId: delete
       requestBody:
         content:
@@ -429,7 +491,7 @@ paths:
               schema:
                 $ref: "#/components/schemas/DeleteResponse"
         default:
-          description: "An error: nothing was changed"
+          description: An error
           content:
             application/problem+json:
               schema:
@@ -444,6 +506,63 @@ paths:
       description: If the answer ends without its last HTTP chunk, the export was cut off.
       operationId: export
       parameters:
+      - name: topic
+        in: query
+        description: A topic filter that matches the topic at the source or at the destination.
+        required: false
+        schema:
+          type: string
+        example: sensors/+/temperature
+      - name: contains
+        in: query
+        description: A text that the topic at the source or at the destination contains.
+        required: false
+        schema:
+          type: string
+      - name: text
+        in: query
+        description: |-
+          A text that the payload, a header or the topic contains, in capital or small letters.
+          This searches the archive, the queues and the dead letters.
+        required: false
+        schema:
+          type: string
+        example: "4711"
+      - name: where
+        in: query
+        description: |-
+          A jq expression that is `true` for the message, as in the step `filter`. It searches the same
+          places as `text`.
+        required: false
+        schema:
+          type: string
+        example: .order == 4711
+      - name: id
+        in: query
+        description: |-
+          The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+          or a resend have made from it.
+        required: false
+        schema:
+          type: string
+      - name: key
+        in: query
+        description: >-
+          The value that the `trail_key` of the route names. Its first 128 bytes are
+          compared.
+        required: false
+        schema:
+          type: string
+        example: ORDER-4711
+      - name: digest
+        in: query
+        description: >-
+          The BLAKE3 digest of the payload, as `b3sum` prints it. Its first 16 digits are
+          compared.
+        required: false
+        schema:
+          type: string
+          pattern: ^[0-9a-fA-F]{16,64}$
       - name: route
         in: query
         description: The name of the route.
@@ -456,41 +575,43 @@ paths:
         required: false
         schema:
           type: string
-      - name: reason
-        in: query
-        description: The reason why the message was given up.
-        required: false
-        schema:
-          type: string
-      - name: topic
-        in: query
-        description: A topic filter that matches the topic at the source.
-        required: false
-        schema:
-          type: string
-      - name: contains
-        in: query
-        description: A text that the topic at the source contains.
-        required: false
-        schema:
-          type: string
       - name: since
         in: query
-        description: "Given up at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
+        description: "Received at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
         required: false
         schema:
           type: string
       - name: until
         in: query
-        description: Given up before this time, or longer ago than this age.
+        description: Received before this time, or longer ago than this age.
         required: false
         schema:
           type: string
+      - name: state
+        in: query
+        description: "`in_progress`, `queued`, `deferred`, `dead_letter`, `delivered`, `merged` or `dropped`."
+        required: false
+        schema:
+          type: string
+      - name: reason
+        in: query
+        description: Only dead letters with this reason.
+        required: false
+        schema:
+          type: string
+        example: not_authorized
+      - name: entry
+        in: query
+        description: Only these dead letters or waiting messages, with commas between their ids.
+        required: false
+        schema:
+          type: string
+        example: telemetry~cloud~4711
       - name: message_id
         in: query
         description: >-
-          The id of the message. Each binding that has given it up has its own dead
-          letter.
+          Like `id`. Among dead letters, it leaves out those that were made from the
+          message.
         required: false
         schema:
           type: string
@@ -516,6 +637,63 @@ paths:
         most frequent topics.
       operationId: groups
       parameters:
+      - name: topic
+        in: query
+        description: A topic filter that matches the topic at the source or at the destination.
+        required: false
+        schema:
+          type: string
+        example: sensors/+/temperature
+      - name: contains
+        in: query
+        description: A text that the topic at the source or at the destination contains.
+        required: false
+        schema:
+          type: string
+      - name: text
+        in: query
+        description: |-
+          A text that the payload, a header or the topic contains, in capital or small letters.
+          This searches the archive, the queues and the dead letters.
+        required: false
+        schema:
+          type: string
+        example: "4711"
+      - name: where
+        in: query
+        description: |-
+          A jq expression that is `true` for the message, as in the step `filter`. It searches the same
+          places as `text`.
+        required: false
+        schema:
+          type: string
+        example: .order == 4711
+      - name: id
+        in: query
+        description: |-
+          The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+          or a resend have made from it.
+        required: false
+        schema:
+          type: string
+      - name: key
+        in: query
+        description: >-
+          The value that the `trail_key` of the route names. Its first 128 bytes are
+          compared.
+        required: false
+        schema:
+          type: string
+        example: ORDER-4711
+      - name: digest
+        in: query
+        description: >-
+          The BLAKE3 digest of the payload, as `b3sum` prints it. Its first 16 digits are
+          compared.
+        required: false
+        schema:
+          type: string
+          pattern: ^[0-9a-fA-F]{16,64}$
       - name: route
         in: query
         description: The name of the route.
@@ -528,41 +706,43 @@ paths:
         required: false
         schema:
           type: string
-      - name: reason
-        in: query
-        description: The reason why the message was given up.
-        required: false
-        schema:
-          type: string
-      - name: topic
-        in: query
-        description: A topic filter that matches the topic at the source.
-        required: false
-        schema:
-          type: string
-      - name: contains
-        in: query
-        description: A text that the topic at the source contains.
-        required: false
-        schema:
-          type: string
       - name: since
         in: query
-        description: "Given up at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
+        description: "Received at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
         required: false
         schema:
           type: string
       - name: until
         in: query
-        description: Given up before this time, or longer ago than this age.
+        description: Received before this time, or longer ago than this age.
         required: false
         schema:
           type: string
+      - name: state
+        in: query
+        description: "`in_progress`, `queued`, `deferred`, `dead_letter`, `delivered`, `merged` or `dropped`."
+        required: false
+        schema:
+          type: string
+      - name: reason
+        in: query
+        description: Only dead letters with this reason.
+        required: false
+        schema:
+          type: string
+        example: not_authorized
+      - name: entry
+        in: query
+        description: Only these dead letters or waiting messages, with commas between their ids.
+        required: false
+        schema:
+          type: string
+        example: telemetry~cloud~4711
       - name: message_id
         in: query
         description: >-
-          The id of the message. Each binding that has given it up has its own dead
-          letter.
+          Like `id`. Among dead letters, it leaves out those that were made from the
+          message.
         required: false
         schema:
           type: string
@@ -626,7 +806,8 @@ paths:
         has given it up.
       description: |-
         The status is 200 if all of them have moved. It is 207 if one has not moved, or was refused
-        again during `wait`. The redrive continues if the client disconnects.
+        again during `wait`. The redrive continues if the client disconnects. It is refused with 409 while the
+        configuration file differs from what runs.
       operationId: redrive
       parameters:
       - name: wait
@@ -676,6 +857,63 @@ paths:
         messages and this takes longer than 20 seconds.
       operationId: total
       parameters:
+      - name: topic
+        in: query
+        description: A topic filter that matches the topic at the source or at the destination.
+        required: false
+        schema:
+          type: string
+        example: sensors/+/temperature
+      - name: contains
+        in: query
+        description: A text that the topic at the source or at the destination contains.
+        required: false
+        schema:
+          type: string
+      - name: text
+        in: query
+        description: |-
+          A text that the payload, a header or the topic contains, in capital or small letters.
+          This searches the archive, the queues and the dead letters.
+        required: false
+        schema:
+          type: string
+        example: "4711"
+      - name: where
+        in: query
+        description: |-
+          A jq expression that is `true` for the message, as in the step `filter`. It searches the same
+          places as `text`.
+        required: false
+        schema:
+          type: string
+        example: .order == 4711
+      - name: id
+        in: query
+        description: |-
+          The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+          or a resend have made from it.
+        required: false
+        schema:
+          type: string
+      - name: key
+        in: query
+        description: >-
+          The value that the `trail_key` of the route names. Its first 128 bytes are
+          compared.
+        required: false
+        schema:
+          type: string
+        example: ORDER-4711
+      - name: digest
+        in: query
+        description: >-
+          The BLAKE3 digest of the payload, as `b3sum` prints it. Its first 16 digits are
+          compared.
+        required: false
+        schema:
+          type: string
+          pattern: ^[0-9a-fA-F]{16,64}$
       - name: route
         in: query
         description: The name of the route.
@@ -688,41 +926,43 @@ paths:
         required: false
         schema:
           type: string
-      - name: reason
-        in: query
-        description: The reason why the message was given up.
-        required: false
-        schema:
-          type: string
-      - name: topic
-        in: query
-        description: A topic filter that matches the topic at the source.
-        required: false
-        schema:
-          type: string
-      - name: contains
-        in: query
-        description: A text that the topic at the source contains.
-        required: false
-        schema:
-          type: string
       - name: since
         in: query
-        description: "Given up at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
+        description: "Received at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
         required: false
         schema:
           type: string
       - name: until
         in: query
-        description: Given up before this time, or longer ago than this age.
+        description: Received before this time, or longer ago than this age.
         required: false
         schema:
           type: string
+      - name: state
+        in: query
+        description: "`in_progress`, `queued`, `deferred`, `dead_letter`, `delivered`, `merged` or `dropped`."
+        required: false
+        schema:
+          type: string
+      - name: reason
+        in: query
+        description: Only dead letters with this reason.
+        required: false
+        schema:
+          type: string
+        example: not_authorized
+      - name: entry
+        in: query
+        description: Only these dead letters or waiting messages, with commas between their ids.
+        required: false
+        schema:
+          type: string
+        example: telemetry~cloud~4711
       - name: message_id
         in: query
         description: >-
-          The id of the message. Each binding that has given it up has its own dead
-          letter.
+          Like `id`. Among dead letters, it leaves out those that were made from the
+          message.
         required: false
         schema:
           type: string
@@ -877,6 +1117,43 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+  /api/v1/leave:
+    post:
+      tags:
+      - state
+      summary: |-
+        Let this replica leave its `$share` group. It unsubscribes, takes the messages that the broker
+        still has for it, delivers its queues, and deletes its session at the broker.
+      description: |-
+        The call does not wait. `leave` in `GET /api/v1/bridge` has the progress. A repeated call changes
+        nothing. A restart lets the replica join the group again.
+      operationId: leave
+      parameters:
+      - name: force
+        in: query
+        description: Leave even if the shared queue knows no other replica that stays
+        required: false
+        schema:
+          type: boolean
+      responses:
+        "200":
+          description: The replica has left
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/LeaveView"
+        "202":
+          description: The replica is leaving
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/LeaveView"
+        default:
+          description: An error
+          content:
+            application/problem+json:
+              schema:
+                $ref: "#/components/schemas/Problem"
   /api/v1/messages:
     get:
       tags:
@@ -905,7 +1182,7 @@ paths:
       - name: text
         in: query
         description: |-
-          A text that the payload, a header or the topic contains; ASCII letters match in both cases.
+          A text that the payload, a header or the topic contains, in capital or small letters.
           This searches the archive, the queues and the dead letters.
         required: false
         schema:
@@ -922,9 +1199,9 @@ paths:
         example: .order == 4711
       - name: id
         in: query
-        description: >-
-          The id of the message. This also finds the messages that steps, a redrive or a
-          resend have made from it.
+        description: |-
+          The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+          or a resend have made from it.
         required: false
         schema:
           type: string
@@ -976,6 +1253,28 @@ paths:
         required: false
         schema:
           type: string
+      - name: reason
+        in: query
+        description: Only dead letters with this reason.
+        required: false
+        schema:
+          type: string
+        example: not_authorized
+      - name: entry
+        in: query
+        description: Only these dead letters or waiting messages, with commas between their ids.
+        required: false
+        schema:
+          type: string
+        example: telemetry~cloud~4711
+      - name: message_id
+        in: query
+        description: >-
+          Like `id`. Among dead letters, it leaves out those that were made from the
+          message.
+        required: false
+        schema:
+          type: string
       - name: limit
         in: query
         description: The largest number of entries on the page; 100 by default
@@ -991,6 +1290,12 @@ paths:
         required: false
         schema:
           type: string
+      - name: steps
+        in: query
+        description: "With `text` or `where`: also run the present steps on each original"
+        required: false
+        schema:
+          type: boolean
       responses:
         "200":
           description: One page
@@ -1000,6 +1305,36 @@ paths:
                 $ref: "#/components/schemas/MessagePage"
         default:
           description: An error
+          content:
+            application/problem+json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+  /api/v1/messages/delete:
+    post:
+      tags:
+      - jobs
+      summary: >-
+        Delete messages from queues, dead letters and the archive, and remove their
+        payloads from the store.
+      description: |-
+        The job counts first. Its `notes` name what remains. If replicas share their queue, it only counts
+        the messages that wait at the others.
+      operationId: delete_messages
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/DeleteMessagesRequest"
+        required: true
+      responses:
+        "202":
+          description: The job has begun
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/JobView"
+        default:
+          description: "An error: nothing was changed"
           content:
             application/problem+json:
               schema:
@@ -1105,48 +1440,6 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
-  "/api/v1/queues/{route}/{binding}/purge":
-    post:
-      tags:
-      - delivery
-      summary: >-
-        Delete the waiting messages and the dead letters of an orphaned queue. They
-        cannot be restored.
-      description: |-
-        If replicas share their queue, the job deletes the messages that wait at this replica, and the
-        dead letters of all. The status is 409 if the configuration of this replica or of another one has
-        the binding.
-      operationId: purge
-      parameters:
-      - name: route
-        in: path
-        required: true
-        schema:
-          type: string
-      - name: binding
-        in: path
-        required: true
-        schema:
-          type: string
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: "#/components/schemas/PurgeRequest"
-        required: true
-      responses:
-        "202":
-          description: A job has begun
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/JobView"
-        default:
-          description: "An error: nothing was changed"
-          content:
-            application/problem+json:
-              schema:
-                $ref: "#/components/schemas/Problem"
   "/api/v1/queues/{route}/{binding}/reassign":
     post:
       tags:
@@ -1193,12 +1486,19 @@ paths:
       tags:
       - state
       summary: |-
-        List the other replicas that share their store with this one, with their bindings. The list is
-        empty if waiting messages are in the journal.
+        List the other replicas that share their store with this one, with their roles and their
+        bindings. The list is empty if waiting messages are in the journal.
       operationId: replicas
+      parameters:
+      - name: all
+        in: query
+        description: Also list the replica that answers
+        required: false
+        schema:
+          type: boolean
       responses:
         "200":
-          description: The other replicas
+          description: The replicas, sorted by name
           content:
             application/json:
               schema:
@@ -1282,7 +1582,7 @@ paths:
       tags:
       - delivery
       summary: >-
-        Fetch the retained values of a route from its source again, and send them to
+        Fetch the retained messages of a route from its source again, and send them to
         its bindings.
       description: |-
         The call waits up to 20 s until the values have arrived at the bridge; it does not wait for their
@@ -1394,7 +1694,7 @@ paths:
         of its back-off.
       description: |-
         The call does not wait for the result of the attempt, and never closes a connection. The status
-        is 409 while the session waits because another client seems to use its client id.
+        is 409 while the session waits because another client uses its client id.
       operationId: reconnect
       parameters:
       - name: session
@@ -1580,6 +1880,29 @@ components:
           type: string
           description: The name of the token or of the user, or what caused a reload.
           example: alice
+    AlarmView:
+      type: object
+      description: An alarm of the step `alarm` that is raised now.
+      required:
+      - route
+      - key
+      - cause
+      properties:
+        cause:
+          type: string
+          description: "`condition` or `silence`."
+        key:
+          type: string
+          description: "What the alarm is about: a topic, or the output of `key`."
+        route:
+          type: string
+          description: The route with the step.
+        since:
+          type:
+          - string
+          - "null"
+          format: date-time
+          description: When it was raised; absent if version 0.1.0 has raised it.
     BindingView:
       type: object
       description: One binding.
@@ -1693,6 +2016,17 @@ components:
       - deferred
       - dead_letters
       properties:
+        alarms:
+          type: array
+          items:
+            $ref: "#/components/schemas/AlarmView"
+          description: The newest 1,000 of these alarms.
+        alarms_raised:
+          type: integer
+          description: >-
+            How many alarms of the step `alarm` are raised now. A replica on standby has
+            none.
+          minimum: 0
         archive_begins:
           type:
           - string
@@ -1741,6 +2075,11 @@ components:
           format: int64
           description: A number that grows each time a replica gets the lease.
           minimum: 0
+        leave:
+          oneOf:
+          - type: "null"
+          - $ref: "#/components/schemas/LeaveView"
+            description: The progress of this replica, if it leaves its `$share` group or has left it.
         now:
           type: string
           format: date-time
@@ -2057,63 +2396,6 @@ components:
           description: |-
             The ids of entries that cannot be read, because the disk has lost them. They can be deleted.
             Each one counts as an entry of the page.
-    DeadLetterQuery:
-      type: object
-      description: |-
-        Selects dead letters. Each field narrows the selection. Without any field, it selects all of
-        them.
-      properties:
-        binding:
-          type:
-          - string
-          - "null"
-          description: The name of the binding.
-          example: cloud
-        contains:
-          type:
-          - string
-          - "null"
-          description: A text that the topic at the source contains.
-          example: boiler
-        message_id:
-          type:
-          - string
-          - "null"
-          description: >-
-            The id of the message. Each binding that has given it up has its own dead
-            letter.
-          example: 019ad4a2-5614-7707-8707-070707070707
-        reason:
-          type:
-          - string
-          - "null"
-          description: The reason why the message was given up.
-          example: not_authorized
-        route:
-          type:
-          - string
-          - "null"
-          description: The name of the route.
-          example: telemetry
-        since:
-          type:
-          - string
-          - "null"
-          description: "Given up at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
-          example: 2h
-        topic:
-          type:
-          - string
-          - "null"
-          description: A topic filter that matches the topic at the source.
-          example: sensors/+/temperature
-        until:
-          type:
-          - string
-          - "null"
-          description: Given up before this time, or longer ago than this age.
-          example: "2026-11-30T08:00:00Z"
-      additionalProperties: false
     DeadLetterTotal:
       type: object
       description: How many dead letters match a filter.
@@ -2121,6 +2403,13 @@ components:
       - total
       - total_is_exact
       properties:
+        expression_failures:
+          type:
+          - integer
+          - "null"
+          format: int64
+          description: On how many dead letters `where` has failed. They do not count as matches.
+          minimum: 0
         total:
           type: integer
           format: int64
@@ -2247,6 +2536,45 @@ components:
         topic:
           type: string
           description: Its topic at the source.
+    DeleteMessagesRequest:
+      type: object
+      description: The messages to delete.
+      properties:
+        confirm:
+          type: boolean
+          description: An empty selection deletes all messages. It needs `true` here.
+          default: false
+        dry_run:
+          type: boolean
+          description: Only count.
+          default: false
+        filter:
+          oneOf:
+          - $ref: "#/components/schemas/MessageQuery"
+            description: |-
+              Selects messages, as in a search. With a route, a binding, a state, a reason or entries, it
+              selects only stored messages, and the archive loses only their originals.
+          default:
+            binding: null
+            contains: null
+            digest: null
+            entry: null
+            id: null
+            key: null
+            message_id: null
+            reason: null
+            route: null
+            since: null
+            state: null
+            text: null
+            topic: null
+            until: null
+            where: null
+        keep_archive:
+          type: boolean
+          description: Leave the archive as it is.
+          default: false
+      additionalProperties: false
     DeleteRequest:
       type: object
       description: "Selects dead letters: with `ids`, or with `filter` and `limit`."
@@ -2257,7 +2585,7 @@ components:
         filter:
           oneOf:
           - type: "null"
-          - $ref: "#/components/schemas/DeadLetterQuery"
+          - $ref: "#/components/schemas/MessageQuery"
             description: Selects the dead letters that match, the oldest first.
         ids:
           type:
@@ -2320,6 +2648,31 @@ components:
           description: |-
             `deleted`, or else `not_found`, `already_redriven`, `store_failed`, `stopping` or
             `unanswered`.
+    DeletedView:
+      type: object
+      description: >-
+        Where the messages of a delete were. A message counts once for each binding
+        that has it.
+      required:
+      - waiting
+      - dead_letters
+      - archived
+      properties:
+        archived:
+          type: integer
+          format: int64
+          description: Messages of the archive.
+          minimum: 0
+        dead_letters:
+          type: integer
+          format: int64
+          description: Dead letters.
+          minimum: 0
+        waiting:
+          type: integer
+          format: int64
+          description: Queued and deferred messages.
+          minimum: 0
     EventView:
       type: object
       description: An event of the log.
@@ -2589,6 +2942,11 @@ components:
             How many dead letters it has to check; for a resend, about how many archived
             messages.
           minimum: 0
+        deleted:
+          oneOf:
+          - type: "null"
+          - $ref: "#/components/schemas/DeletedView"
+            description: What a delete of messages has deleted, or would delete.
         done:
           type: integer
           format: int64
@@ -2607,7 +2965,9 @@ components:
           description: When it ended; absent while it runs.
         failed:
           type: object
-          description: How many of the matching ones have failed, by outcome.
+          description: |-
+            How many of the matching ones have failed, by outcome. For a resend, `gaps` counts the periods in which
+            messages may be missing; `notes` names them.
           additionalProperties:
             type: integer
             format: int64
@@ -2626,7 +2986,7 @@ components:
           description: The id of the job.
         kind:
           type: string
-          description: "`redrive`, `delete`, `purge` or `resend`. A purge also counts waiting messages."
+          description: "`redrive`, `delete` or `resend`."
         looked_at:
           type: integer
           format: int64
@@ -2659,6 +3019,35 @@ components:
           description: |-
             `running`, `done`, `cancelled` or `failed`. A resend that is `interrupted` continues at the next
             start, or at another replica.
+    LeaveView:
+      type: object
+      description: The progress of a replica that leaves its `$share` group.
+      required:
+      - client_ids
+      - done
+      - remaining
+      - warnings
+      properties:
+        client_ids:
+          type: array
+          items:
+            type: string
+          description: The client ids with which the replica was a member.
+        done:
+          type: boolean
+          description: Whether the replica has left, so that it can be removed.
+        remaining:
+          type: array
+          items:
+            type: string
+          description: What is left to do, in words.
+          example:
+          - "binding telemetry/cloud: waiting messages: 457"
+        warnings:
+          type: array
+          items:
+            type: string
+          description: The messages that may stay behind even when the replica has left, in words.
     List_BindingView:
       type: object
       description: A complete list.
@@ -2911,6 +3300,11 @@ components:
                   How many dead letters it has to check; for a resend, about how many archived
                   messages.
                 minimum: 0
+              deleted:
+                oneOf:
+                - type: "null"
+                - $ref: "#/components/schemas/DeletedView"
+                  description: What a delete of messages has deleted, or would delete.
               done:
                 type: integer
                 format: int64
@@ -2929,7 +3323,9 @@ components:
                 description: When it ended; absent while it runs.
               failed:
                 type: object
-                description: How many of the matching ones have failed, by outcome.
+                description: |-
+                  How many of the matching ones have failed, by outcome. For a resend, `gaps` counts the periods in which
+                  messages may be missing; `notes` names them.
                 additionalProperties:
                   type: integer
                   format: int64
@@ -2948,7 +3344,7 @@ components:
                 description: The id of the job.
               kind:
                 type: string
-                description: "`redrive`, `delete`, `purge` or `resend`. A purge also counts waiting messages."
+                description: "`redrive`, `delete` or `resend`."
               looked_at:
                 type: integer
                 format: int64
@@ -2992,7 +3388,7 @@ components:
           type: array
           items:
             type: object
-            description: Another replica.
+            description: A replica that shares its store with others.
             required:
             - name
             - seen
@@ -3003,9 +3399,17 @@ components:
                 items:
                   $ref: "#/components/schemas/BindingView"
                 description: Its bindings.
+              is_self:
+                type: boolean
+                description: Whether this is the replica that answers.
               name:
                 type: string
                 description: "`bridge.instance_id` of its configuration."
+              role:
+                oneOf:
+                - type: "null"
+                - $ref: "#/components/schemas/ReplicaRole"
+                  description: Absent if the replica has an older version.
               seen:
                 type: string
                 format: date-time
@@ -3037,7 +3441,7 @@ components:
                 description: The names of its bindings.
               delivery:
                 type: string
-                description: "`store_and_forward`, `outbox` or `direct_hold`."
+                description: "`store_and_forward` or `outbox`."
               expect_every_seconds:
                 type:
                 - integer
@@ -3132,8 +3536,8 @@ components:
                 - type: "null"
                 - $ref: "#/components/schemas/ConnectionView"
                   description: |-
-                    The connection that reads. Absent if nothing is read, and for an exclusive session on
-                    standby.
+                    The connection that reads. Absent if nothing is read any more, and for an exclusive session
+                    on standby.
               transport:
                 type: string
                 description: "`MQTT`, `HTTP`, `Kafka`, `Redis Streams`, or the name of another transport."
@@ -3256,7 +3660,10 @@ components:
           description: When the trail begins; absent if there is none.
     MessageQuery:
       type: object
-      description: Selects messages. Each field narrows the search.
+      description: |-
+        Selects messages, in every call. Each field narrows the selection. In a selection of dead letters, times
+        say when they were given up. Calls below `/dead-letters` look at the payloads after the steps. Only a
+        search also knows the topics at the destinations.
       properties:
         binding:
           type:
@@ -3275,13 +3682,18 @@ components:
           description: >-
             The BLAKE3 digest of the payload, as `b3sum` prints it. Its first 16 digits are
             compared.
+        entry:
+          type:
+          - string
+          - "null"
+          description: Only these dead letters or waiting messages, with commas between their ids.
         id:
           type:
           - string
           - "null"
-          description: >-
-            The id of the message. This also finds the messages that steps, a redrive or a
-            resend have made from it.
+          description: |-
+            The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+            or a resend have made from it.
         key:
           type:
           - string
@@ -3289,6 +3701,18 @@ components:
           description: >-
             The value that the `trail_key` of the route names. Its first 128 bytes are
             compared.
+        message_id:
+          type:
+          - string
+          - "null"
+          description: >-
+            Like `id`. Among dead letters, it leaves out those that were made from the
+            message.
+        reason:
+          type:
+          - string
+          - "null"
+          description: Only dead letters with this reason.
         route:
           type:
           - string
@@ -3309,7 +3733,7 @@ components:
           - string
           - "null"
           description: |-
-            A text that the payload, a header or the topic contains; ASCII letters match in both cases.
+            A text that the payload, a header or the topic contains, in capital or small letters.
             This searches the archive, the queues and the dead letters.
         topic:
           type:
@@ -3515,12 +3939,20 @@ components:
       - payload
       - properties
       properties:
+        bindings:
+          type: array
+          items:
+            $ref: "#/components/schemas/StepPreviewView"
+          description: "With `steps`: what the present steps make of it, at each binding that takes it."
         id:
           type: string
           description: Its id. The messages that were made from it have this `id` or `original_id`.
         payload:
           type: string
           description: The payload in base64.
+        payload_b3sum_start:
+          type: string
+          description: The first 16 digits that `b3sum` prints for its payload.
         payload_text:
           type:
           - string
@@ -3541,7 +3973,7 @@ components:
           description: When it was received.
         replay:
           type: boolean
-          description: Whether it is a retained value that the source has sent for a subscription.
+          description: Whether it is a retained message that the source has sent for a subscription.
         retain:
           type: boolean
           description: The retain flag.
@@ -3819,14 +4251,6 @@ components:
             - type: string
             - type: string
           description: Names with values, in their order.
-    PurgeRequest:
-      type: object
-      description: Deletes all messages of a removed binding.
-      properties:
-        confirm:
-          type: boolean
-          description: Must be true, because the messages cannot be restored.
-      additionalProperties: false
     QueueFate:
       type: string
       description: What happens to waiting messages.
@@ -3909,7 +4333,7 @@ components:
         filter:
           oneOf:
           - type: "null"
-          - $ref: "#/components/schemas/DeadLetterQuery"
+          - $ref: "#/components/schemas/MessageQuery"
             description: Selects the dead letters that match, the oldest first.
         ids:
           type:
@@ -4082,9 +4506,22 @@ components:
           format: int64
           description: How many messages wait there.
           minimum: 0
+    ReplicaRole:
+      type: string
+      description: |-
+        What a replica does. `active` has the lease of the exclusive sessions, and `standby` waits for it.
+        `member` has no exclusive session. `leaving` and `left` follow a call of `leave`. `silent` has not
+        reported for ten seconds.
+      enum:
+      - active
+      - standby
+      - member
+      - leaving
+      - left
+      - silent
     ReplicaView:
       type: object
-      description: Another replica.
+      description: A replica that shares its store with others.
       required:
       - name
       - seen
@@ -4095,9 +4532,17 @@ components:
           items:
             $ref: "#/components/schemas/BindingView"
           description: Its bindings.
+        is_self:
+          type: boolean
+          description: Whether this is the replica that answers.
         name:
           type: string
           description: "`bridge.instance_id` of its configuration."
+        role:
+          oneOf:
+          - type: "null"
+          - $ref: "#/components/schemas/ReplicaRole"
+            description: Absent if the replica has an older version.
         seen:
           type: string
           format: date-time
@@ -4112,6 +4557,15 @@ components:
             An empty selection resends everything that the route takes. It needs `true`
             here.
           default: false
+        counted_at:
+          type:
+          - string
+          - "null"
+          format: date-time
+          description: |-
+            The `started` of a dry run with the same selection. The job then leaves out each message that has
+            arrived or has reached its state since, so it sends no more than was counted.
+          default: null
         dead_letter_ids:
           type:
           - array
@@ -4124,7 +4578,7 @@ components:
         dead_letters:
           oneOf:
           - type: "null"
-          - $ref: "#/components/schemas/DeadLetterQuery"
+          - $ref: "#/components/schemas/MessageQuery"
             description: >-
               Only the originals of the dead letters of the binding that match. The dead
               letters stay.
@@ -4143,8 +4597,11 @@ components:
             binding: null
             contains: null
             digest: null
+            entry: null
             id: null
             key: null
+            message_id: null
+            reason: null
             route: null
             since: null
             state: null
@@ -4166,7 +4623,7 @@ components:
       additionalProperties: false
     ResyncResponse:
       type: object
-      description: The result of a request to fetch the retained values of a route again.
+      description: The result of a request to fetch the retained messages of a route again.
       required:
       - route
       - summary
@@ -4177,7 +4634,7 @@ components:
         summary:
           type: string
           description: The result in one sentence.
-          example: the source has sent 200 retained values for route telemetry
+          example: the source has sent 200 retained messages for route telemetry
         values:
           type:
           - integer
@@ -4205,7 +4662,7 @@ components:
           description: The names of its bindings.
         delivery:
           type: string
-          description: "`store_and_forward`, `outbox` or `direct_hold`."
+          description: "`store_and_forward` or `outbox`."
         expect_every_seconds:
           type:
           - integer
@@ -4309,11 +4766,69 @@ components:
           - type: "null"
           - $ref: "#/components/schemas/ConnectionView"
             description: |-
-              The connection that reads. Absent if nothing is read, and for an exclusive session on
-              standby.
+              The connection that reads. Absent if nothing is read any more, and for an exclusive session
+              on standby.
         transport:
           type: string
           description: "`MQTT`, `HTTP`, `Kafka`, `Redis Streams`, or the name of another transport."
+    StepPreviewView:
+      type: object
+      description: |-
+        What the present steps of one binding make of an original. A message of this binding with the
+        `payload_b3sum_start` of a result had that payload.
+      required:
+      - route
+      - binding
+      - changed_by
+      - results
+      - is_exact
+      properties:
+        binding:
+          type: string
+          description: The name of the binding.
+        changed_by:
+          type: array
+          items:
+            type: string
+          description: The steps that change the message.
+          example:
+          - route.1.transform
+        error:
+          type:
+          - string
+          - "null"
+          description: The error of the step that fails.
+        is_exact:
+          type: boolean
+          description: |-
+            If `true`, a message with another digest shows that the steps have changed since. It is `false` if
+            a step depends on earlier messages, or if the page had no time or room for all results.
+        results:
+          type: array
+          items:
+            $ref: "#/components/schemas/StepResultView"
+          description: The results. There is none if a step drops the message.
+        route:
+          type: string
+          description: The name of the route.
+    StepResultView:
+      type: object
+      description: One result of the steps.
+      required:
+      - payload
+      - payload_b3sum_start
+      properties:
+        payload:
+          type: string
+          description: The payload in base64.
+        payload_b3sum_start:
+          type: string
+          description: The first 16 digits that `b3sum` prints for the payload.
+        payload_text:
+          type:
+          - string
+          - "null"
+          description: The payload as text, if it is UTF-8.
     StepView:
       type: object
       description: What one step has done with the messages for a binding, since the start.

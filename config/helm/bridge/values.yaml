@@ -11,7 +11,7 @@ config: ""
 # Before you lower the number, read "Scale down" in docs/src/kubernetes.md.
 replicas: 1
 
-image: mqtt-bridge:0.1.0
+image: mqtt-bridge:0.2.0
 # For example [{ name: registry }].
 imagePullSecrets: []
 imagePullPolicy: ""
