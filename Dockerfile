@@ -11,7 +11,7 @@ COPY . .
 # The caches are no part of a layer, so the binary is moved out of them in the same step.
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/src/target \
-    cargo build --release --locked --package bridge --no-default-features --features full,kafka \
+    cargo build --release --locked --package mqtt-bridge --no-default-features --features full,kafka \
     && sh xtask/src/dist/files.sh target/release/mqtt-bridge LICENSE /out
 
 # `cargo xtask dist` replaces this stage by the files for a program that it has built.

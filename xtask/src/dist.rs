@@ -181,7 +181,7 @@ fn provide_standard_library(target: &str) -> Result<()> {
 /// Builds the service for `target`, without symbols.
 fn build(target: &str, report: &mut Report) -> Result<Build> {
     let features = FEATURES.join(" ");
-    let arguments = format!("build --locked --package bridge {features} --profile dist");
+    let arguments = format!("build --locked --package mqtt-bridge {features} --profile dist");
     let mut step = TaskStep::cargo("build", &format!("{arguments} --target {target}"));
     setup::provide(setup::BUILD, setup::Consent::Given)?;
     let cpu = target.split('-').next().unwrap_or_default();

@@ -34,7 +34,7 @@ pub(crate) fn run(args: &LongArgs) -> Result<()> {
 fn other_builds(report: &mut Report) -> Result<()> {
     report.run(TaskStep::cargo("quick tests", "xtask test"))?;
     // Only MQTT, without the demo and without traces.
-    let smallest = "clippy -p bridge --no-default-features --locked -- -D warnings";
+    let smallest = "clippy -p mqtt-bridge --no-default-features --locked -- -D warnings";
     report.run(TaskStep::cargo("smallest build", smallest))?;
     let documentation = "doc --workspace --all-features --no-deps --locked";
     report

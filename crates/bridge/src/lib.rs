@@ -2,7 +2,7 @@
 //!
 //! ```no_run
 //! fn main() -> std::process::ExitCode {
-//!     bridge::main(bridge::Registry::new(&[/* &MyTransport */]))
+//!     mqtt_bridge::main(mqtt_bridge::Registry::new(&[/* &MyTransport */]))
 //! }
 //! ```
 //!

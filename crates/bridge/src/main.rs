@@ -1,5 +1,5 @@
 //! The `mqtt-bridge` command: see `mqtt-bridge --help`.
 
 fn main() -> std::process::ExitCode {
-    bridge::main(bridge::Registry::default())
+    mqtt_bridge::main(mqtt_bridge::Registry::default())
 }

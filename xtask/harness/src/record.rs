@@ -26,7 +26,7 @@ const MARGIN: f64 = 16.0;
 /// Runs the demo, and writes `docs/src/images/demo.svg`.
 pub(crate) fn run() -> Result<()> {
     let mut report = Report::new(false);
-    report.run(TaskStep::cargo("build", "build --locked --package bridge"))?;
+    report.run(TaskStep::cargo("build", "build --locked --package mqtt-bridge"))?;
     let frames = record()?;
     let path = root().join("docs/src/images/demo.svg");
     std::fs::write(&path, svg(&frames)).context("writing the picture")?;

@@ -168,7 +168,7 @@ mod tests {
                 "redrive::i23_a_redrive_that_",
                 "moves_only_some_answers_207"
             ]),
-            "--all-features --package workspace-hack --package bridge --test e2e"
+            "--all-features --package workspace-hack --package mqtt-bridge --test e2e"
         );
     }
 

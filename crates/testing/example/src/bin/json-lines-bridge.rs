@@ -109,5 +109,5 @@ impl Sender for Connection {
 }
 
 fn main() -> std::process::ExitCode {
-    bridge::main(bridge::Registry::new(&[&JsonLines]))
+    mqtt_bridge::main(mqtt_bridge::Registry::new(&[&JsonLines]))
 }
