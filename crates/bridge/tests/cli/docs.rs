@@ -233,7 +233,7 @@ fn every_event_of_the_log_is_explained() {
 
 #[test]
 fn every_folder_is_explained_to_contributors() {
-    let page = std::fs::read_to_string(root().join("CONTRIBUTING.md")).unwrap();
+    let page = std::fs::read_to_string(root().join("docs/src/code-map.md")).unwrap();
     let groups =
         ["plugins", "support", "testing", "tools"].map(|it| root().join("crates").join(it));
     for parent in [root(), root().join("crates")].into_iter().chain(groups) {
