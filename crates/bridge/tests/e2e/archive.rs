@@ -1,17 +1,18 @@
 //! The archive: a search by content, and what it says about the messages that it cannot read.
 
+mod delete;
 mod resend;
+mod resend_preview;
 mod selection;
-mod surprises;
 
 use std::fs;
 
 use bridge_testkit::{Installation, Mosquitto, PortLease, RawProperty, RawPublish, TestConfig};
 use serde_json::Value;
 
-use crate::admin::{Admin, put_token};
-use crate::admin_cli::site::{Said, run};
-use crate::setup::{BRIDGE, Line, publish, until_drained};
+use crate::admin::api::{Admin, put_token};
+use crate::admin::site::{Said, run};
+use crate::fixture::{BRIDGE, Line, publish, until_drained};
 
 const ARCHIVE: &str = "archive: { keep: 24h }";
 

@@ -9,7 +9,7 @@ use bridge_system_tests::chaos::{self, ChaosPlan, Judgement, Profile};
 use clap::ValueEnum as _;
 use parking_lot::Mutex;
 
-use crate::setup::BRIDGE;
+use crate::fixture::BRIDGE;
 
 const SCENARIOS: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),

@@ -1,13 +1,14 @@
 //! Reloads of a changed configuration while messages pass.
 
-mod advice;
+mod editing;
 mod edits;
 mod every_field;
 mod load;
 mod logins;
+mod orphaned_queues;
 mod plan;
-mod plant;
 mod queues;
+mod remedies;
 mod sources;
 mod traffic;
 mod watcher;
@@ -21,7 +22,7 @@ use bridge_testkit::{
     wait_until,
 };
 
-use crate::setup::{BRIDGE, TIMEOUT, publish, subscriber, until_live};
+use crate::fixture::{BRIDGE, TIMEOUT, publish, subscriber, until_live};
 
 /// The metric that is 1 while the configuration file is in use.
 const RUNS: &str = "bridge_config_last_reload_successful";
@@ -226,7 +227,7 @@ async fn what_waits_at_a_removed_binding_is_kept_and_sent_when_the_binding_retur
     // No binding takes these messages.
     publish(site.source.port(), (50..60).map(|n| numbered("t", n, 64))).await;
     site.destination.restart().await;
-    let kept = crate::setup::asked(&site.installation, "status DATA").await;
+    let kept = crate::fixture::asked(&site.installation, "status DATA").await;
     assert_eq!(kept["bindings"][0]["queue"]["entries"], 50, "{kept}");
     site.reload(&with, true).await;
     collector.until(50, TIMEOUT).await;

@@ -5,12 +5,12 @@ mod other_brokers;
 mod redrive;
 mod replays;
 mod restore;
-pub(crate) mod rig;
 mod unavailable;
+pub(crate) mod values;
 
 use bridge_testkit::{Installation, Mosquitto, RawPublish, TestConfig};
 
-use crate::setup::{BRIDGE, Line, TIMEOUT, publish, subscriber, until};
+use crate::fixture::{BRIDGE, Line, TIMEOUT, publish, subscriber, until};
 
 /// The topic of a message that marks the end of the retained ones.
 const BEHIND: &str = "behind";

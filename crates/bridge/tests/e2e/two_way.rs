@@ -1,6 +1,7 @@
 //! Routes in both directions, response topics and overlapping filters, between real brokers.
 
-mod values;
+mod one_connection;
+mod retained;
 
 use std::fmt::Display;
 use std::fs;
@@ -11,7 +12,7 @@ use bridge_testkit::{
     ScriptedBroker, TestConfig, wait_for, wait_until,
 };
 
-use crate::setup::{BRIDGE, TIMEOUT, of_session, publish, said, subscriber, until_drained};
+use crate::fixture::{BRIDGE, TIMEOUT, of_session, publish, said, subscriber, until_drained};
 
 const PLANT: usize = 0;
 const CLOUD: usize = 1;

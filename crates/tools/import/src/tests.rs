@@ -1,4 +1,4 @@
-//! `tests/cli/import.rs` of the executable checks the results, and `tests/e2e/import.rs` compares
+//! `tests/cli/import.rs` of the executable checks the results, and `tests/e2e/migration/mosquitto.rs` compares
 //! them with Mosquitto.
 
 use std::io;

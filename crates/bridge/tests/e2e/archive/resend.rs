@@ -7,7 +7,7 @@ use bridge_testkit::{
 };
 
 use super::{ARCHIVE, assert_says, command, order, output};
-use crate::setup::{BRIDGE, Line, TIMEOUT, publish, until, values_below};
+use crate::fixture::{BRIDGE, Line, TIMEOUT, publish, until, values_below};
 
 #[tokio::test]
 async fn after_a_transform_is_corrected_a_resend_delivers_what_the_destination_refused() {

@@ -4,8 +4,8 @@ use bridge_testkit::{Mosquitto, RawPublish};
 use serde_json::Value;
 
 use super::{ARCHIVE, assert_says, command, output};
-use crate::admin_cli::site::run;
-use crate::setup::{Line, until};
+use crate::admin::site::run;
+use crate::fixture::{Line, until};
 
 /// The ids in a list of a JSON answer, sorted.
 fn ids(list: &Value, field: &str) -> Vec<String> {

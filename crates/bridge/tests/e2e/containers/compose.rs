@@ -4,7 +4,7 @@ use bridge_testkit::containers::{shell, with_docker};
 use bridge_testkit::{BindingLedger, MessageCollector, ScrapedMetrics, http, numbered, wait_for};
 
 use super::TIMEOUT;
-use crate::setup::{BRIDGE, publish};
+use crate::fixture::{BRIDGE, publish};
 
 const FILE: &str = include_str!("../../../../../docker-compose.yml");
 /// The ports that the file publishes.

@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::TIMEOUT;
 use super::release::{Release, kill, until_ready, waiting};
-use crate::setup::{BRIDGE, publish};
+use crate::fixture::{BRIDGE, publish};
 
 const EXCLUSIVE_PAIR: &str =
     include_str!("../../../../../config/helm/bridge/examples/exclusive-pair.yaml");

@@ -8,7 +8,7 @@ use tokio::process::Command;
 
 use super::TIMEOUT;
 use super::release::{ADMIN_TOKEN, Release, until_ready};
-use crate::setup::{BRIDGE, publish};
+use crate::fixture::{BRIDGE, publish};
 
 /// Each pod reads from the plant, so each one notices its outage.
 const VALUES: &str = r#"

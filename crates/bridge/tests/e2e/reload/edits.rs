@@ -7,7 +7,7 @@ use std::ops::Range;
 use bridge_testkit::Postgres;
 
 use super::logins::Logins;
-use super::plant::{By, File, Plant, Replica};
+use super::editing::{By, File, Plant, Replica};
 use super::traffic::Traffic;
 
 /// How many numbers each phase of a test publishes.

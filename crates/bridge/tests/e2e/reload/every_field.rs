@@ -7,7 +7,7 @@ use std::process::Command;
 use bridge_testkit::{BridgeProcess, PortLease};
 use serde_json::Value;
 
-use crate::setup::BRIDGE;
+use crate::fixture::BRIDGE;
 
 const REFERENCE: &str = include_str!("../../../../../config/reference.yaml");
 

@@ -9,7 +9,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{interval, sleep};
 
 use super::{Site, connects, route};
-use crate::setup::TIMEOUT;
+use crate::fixture::TIMEOUT;
 
 const ROUTES: usize = 10;
 /// The time between two batches of messages.

@@ -2,8 +2,8 @@
 
 use serde_json::json;
 
-use super::plant::{File, Plant, Replica};
-use crate::admin_cli::site::{Said, run};
+use super::editing::{File, Plant, Replica};
+use crate::admin::site::{Said, run};
 
 const RENAME: &str = "rename routes.r routes.new";
 const DECLARED: &str = "rename routes.r routes.new\nroutes.new.bindings.out.id: r/out";

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use bridge_testkit::{BindingLedger, RawPublish, wait_for};
 
-use super::plant::{By, File, Plant};
+use super::editing::{By, File, Plant};
 use super::traffic::Traffic;
-use crate::setup::{TIMEOUT, publish};
+use crate::fixture::{TIMEOUT, publish};
 
 const RENAME: &str = "rename routes.r routes.new
     routes.new.bindings.out.id: r/out";

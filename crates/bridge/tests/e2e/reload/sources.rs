@@ -10,9 +10,9 @@ use bridge_testkit::{
 };
 
 use super::logins::Logins;
-use super::plant::{By, File, Plant, Replica};
+use super::editing::{By, File, Plant, Replica};
 use super::traffic::Traffic;
-use crate::setup::{BRIDGE, TIMEOUT, publish};
+use crate::fixture::{BRIDGE, TIMEOUT, publish};
 
 pub(super) const MOVE: &str = "sessions.new.url: SOURCE
     routes.r.from: { session: new, moved_from: plant, topics: [t/#] }";

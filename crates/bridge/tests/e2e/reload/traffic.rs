@@ -11,7 +11,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use super::logins::{BridgePort, Logins};
-use crate::setup::{TIMEOUT, publish, subscriber};
+use crate::fixture::{TIMEOUT, publish, subscriber};
 
 /// The access rules of a recipient at its start.
 pub(super) const ALLOW_ALL: &str = "pattern readwrite #";

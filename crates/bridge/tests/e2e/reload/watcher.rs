@@ -6,7 +6,7 @@ use std::time::Instant;
 use bridge_testkit::{MessageCollector, numbered, wait_until};
 
 use super::{RUNS, Site, route};
-use crate::setup::{TIMEOUT, publish};
+use crate::fixture::{TIMEOUT, publish};
 
 impl Site {
     /// Waits until the log has had this event `times` times.

@@ -6,8 +6,8 @@ use bridge_testkit::{
     RawSubAck, ScriptedBroker, wait_for, wait_until,
 };
 
-use super::rig::{PROTOCOLS, Rig, mqtt, retain, until_same_values, values};
-use crate::setup::{TIMEOUT, publish, subscriber};
+use super::values::{PROTOCOLS, Rig, mqtt, retain, until_same_values, values};
+use crate::fixture::{TIMEOUT, publish, subscriber};
 
 const ALL: &str =
     "all: { from: { session: plant, topics: ['v/#'] }, bindings: { out: { session: cloud } } }";

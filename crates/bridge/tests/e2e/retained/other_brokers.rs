@@ -4,7 +4,7 @@ use bridge_testkit::{
     Aedes, ClientOptions, CutMode, Mosquitto, ProtocolLevel, Proxy, Rabbitmq, RawPublish,
 };
 
-use super::rig::{PROTOCOLS, Rig, mqtt, retain, values};
+use super::values::{PROTOCOLS, Rig, mqtt, retain, values};
 
 const ALL: &str =
     "all: { from: { session: plant, topics: ['v/#'] }, bindings: { out: { session: cloud } } }";
@@ -47,9 +47,9 @@ async fn after_a_resync_rabbitmq_sends_each_live_message_once() {
     resync(&rig).await;
     let live = (0..50).map(|n| RawPublish::new("v/live", n.to_string()));
     let last = RawPublish::new("v/last", "x");
-    let mut at_cloud = crate::setup::subscriber(cloud.port()).await;
+    let mut at_cloud = crate::fixture::subscriber(cloud.port()).await;
     publish(plant.port(), live.chain([last])).await;
-    let arrived = at_cloud.collect(51, crate::setup::TIMEOUT).await.unwrap();
+    let arrived = at_cloud.collect(51, crate::fixture::TIMEOUT).await.unwrap();
     assert_eq!(arrived[50].topic, "v/last");
     rig.delivers("all", 51).await;
 }
@@ -80,7 +80,7 @@ async fn after_a_restart_old_values_of_aedes_do_not_replace_newer_ones_at_the_ot
     retain(cloud.port(), "v", 1, "new").await;
     rig.start_again().await;
     publish(plant.port(), [RawPublish::new("v/last", "x").retained()]).await;
-    bridge_testkit::wait_for("the last one arrives", crate::setup::TIMEOUT, async || {
+    bridge_testkit::wait_for("the last one arrives", crate::fixture::TIMEOUT, async || {
         values(cloud.port()).await.remove("v/last")
     })
     .await;
@@ -105,7 +105,7 @@ async fn a_route_that_skips_replays_gets_the_retained_messages_that_aedes_has_qu
     rig.logs("session_connect_failed", 1).await;
     publish(plant.port(), retained(5, "away")).await;
     line.accept().await;
-    bridge_testkit::wait_for("all have arrived", crate::setup::TIMEOUT, async || {
+    bridge_testkit::wait_for("all have arrived", crate::fixture::TIMEOUT, async || {
         let values = values(cloud.port()).await;
         values.values().all(|it| it == "away").then_some(())
     })

@@ -2,9 +2,9 @@
 
 use bridge_testkit::{Mosquitto, RawClient, RawPublish};
 
-use super::rig::{PROTOCOLS, Rig, mqtt, values};
-use crate::admin_cli::site::ids;
-use crate::setup::{TIMEOUT, publish, said, subscriber, until_live};
+use super::values::{PROTOCOLS, Rig, mqtt, values};
+use crate::admin::site::ids;
+use crate::fixture::{TIMEOUT, publish, said, subscriber, until_live};
 
 const DENYING: &str = "topic read #\n";
 const GRANTING: &str = "topic readwrite #\n";

@@ -3,8 +3,8 @@
 use bridge_testkit::systems::HttpApp;
 use bridge_testkit::{CutMode, Mosquitto, Proxy, RawPublish, wait_until};
 
-use super::rig::{PROTOCOLS, Rig, mqtt, retain, until_same_values};
-use crate::setup::{TIMEOUT, of_session, publish};
+use super::values::{PROTOCOLS, Rig, mqtt, retain, until_same_values};
+use crate::fixture::{TIMEOUT, of_session, publish};
 
 const ALL: &str =
     "all: { from: { session: plant, topics: ['v/#'] }, bindings: { out: { session: app } } }";

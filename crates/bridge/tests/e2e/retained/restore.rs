@@ -2,8 +2,8 @@
 
 use bridge_testkit::{CutMode, Mosquitto, Proxy, RawPublish, wait_for};
 
-use super::rig::{PROTOCOLS, Rig, mqtt, retain, until_same_values, values};
-use crate::setup::{TIMEOUT, publish};
+use super::values::{PROTOCOLS, Rig, mqtt, retain, until_same_values, values};
+use crate::fixture::{TIMEOUT, publish};
 
 const ALL: &str =
     "all: { from: { session: plant, topics: ['v/#'] }, bindings: { out: { session: cloud } } }";

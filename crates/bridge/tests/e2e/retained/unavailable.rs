@@ -2,8 +2,8 @@
 
 use bridge_testkit::{Behaviour, RawProperty, RawPublish};
 
-use crate::judged::Judged;
-use crate::setup::{ledger, publish, until_drained, until_queued};
+use crate::fixture::scripted::Judged;
+use crate::fixture::{ledger, publish, until_drained, until_queued};
 
 /// Sends a retained message, on the live path and from the queue, to a destination that does not
 /// support retained messages.

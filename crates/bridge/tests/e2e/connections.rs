@@ -1,0 +1,11 @@
+//! Connections to brokers: protocols, logins, client ids, subscriptions and limits.
+
+mod certificates;
+mod check;
+mod client_id_collision;
+mod cloud_presets;
+mod credentials;
+pub(crate) mod denied_filters;
+mod high_latency;
+mod protocols;
+mod subscriptions;

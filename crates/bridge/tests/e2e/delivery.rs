@@ -1,0 +1,11 @@
+//! Messages arrive unchanged and in order, also across outages, restarts and stops.
+
+mod backpressure;
+mod bundles;
+mod content;
+pub(crate) mod fan_out;
+mod invariants;
+pub(crate) mod restart;
+mod shutdown;
+mod timeouts;
+mod topic_mapping;

@@ -1,0 +1,145 @@
+//! Data folders and databases of earlier releases: this version delivers their messages, and reads their
+//! archive, their trail and the state of their steps.
+
+mod windows;
+
+use std::env;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use bridge_testkit::{Installation, Mosquitto, RawPublish, TestConfig};
+
+use crate::fixture::{
+    BRIDGE, TIMEOUT, asked, publish, said, subscriber, tested_program, until, until_queued,
+};
+
+/// Each folder in it has the name of a release.
+const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/releases");
+
+/// Each topic with a number above 5 raises an alarm.
+fn with_alarms(source: &Mosquitto, destination: &Mosquitto) -> TestConfig {
+    TestConfig::between(source.url(), destination.url())
+        .top("archive: { keep: 3650d }")
+        .top("trail: { keep: 3650d }")
+        .route("steps: [alarm: { raise: '. > 5' }, transform: .state]")
+}
+
+/// Copies a data folder, without the large file that each start creates again.
+fn copy(from: &Path, to: &Path) {
+    fs::create_dir_all(to).unwrap();
+    for entry in from.read_dir().unwrap() {
+        let entry = entry.unwrap().path();
+        let target = to.join(entry.file_name().unwrap());
+        if entry.is_dir() {
+            copy(&entry, &target);
+        } else if entry.ends_with("lock") {
+            // Its text has the name of the host.
+            fs::write(&target, "").unwrap();
+        } else if !entry.ends_with("reserve") {
+            fs::copy(&entry, &target).unwrap();
+        }
+    }
+}
+
+/// The folder of each release.
+fn releases() -> Vec<PathBuf> {
+    let releases: Vec<PathBuf> = fs::read_dir(FOLDER)
+        .unwrap()
+        .map(|entry| entry.unwrap().path())
+        .collect();
+    assert!(!releases.is_empty());
+    releases
+}
+
+#[tokio::test]
+async fn the_data_of_earlier_releases_is_read_and_delivered() {
+    for release in releases() {
+        let source = Mosquitto::start().await;
+        let destination = Mosquitto::start().await;
+        let mut arrivals = subscriber(destination.port()).await;
+        let installation = Installation::new(&with_alarms(&source, &destination));
+        copy(&release.join("alarms"), &installation.data_dir());
+
+        // It fails if there is damage.
+        said(&installation, "journal verify DATA").await;
+        let dead = asked(&installation, "dead-letters list DATA").await;
+        assert_eq!(dead["dead_letters"][0]["topic"], "dead", "{dead}");
+        let found = said(&installation, "find DATA --text 4713").await;
+        assert!(
+            found.contains("second") && found.contains("merged"),
+            "{found}"
+        );
+        let file = installation.config_path();
+        let redrive = format!(
+            "dead-letters redrive --offline --config {} --all --yes",
+            file.display()
+        );
+        said(&installation, &redrive).await;
+
+        let bridge = installation.bridge(BRIDGE).start().await;
+        let arrived = arrivals.collect(4, TIMEOUT).await.unwrap();
+        let mut topics: Vec<_> = arrived.iter().map(|message| &*message.topic).collect();
+        // Other topics may overtake a deferred message.
+        topics.retain(|topic| *topic != "deferred");
+        assert_eq!(topics, ["first", "second", "dead"], "{}", release.display());
+        until(&bridge, "all are delivered", |ledger| {
+            ledger.is_drained() && ledger.delivered == 4
+        })
+        .await;
+        // Only an alarm that is still raised can be cleared.
+        publish(source.port(), [RawPublish::new("first", "0")]).await;
+        let arrived = arrivals.collect(1, TIMEOUT).await.unwrap();
+        assert_eq!(&*arrived[0].payload, b"cleared");
+    }
+}
+
+/// `cargo xtask release` runs it: writes the data of the release `RELEASE`. `BRIDGE_PROGRAM` may name
+/// the program of that release.
+#[tokio::test]
+#[ignore = "a tool: it writes the data for the other tests of this module"]
+async fn keep_the_data_of_this_release() {
+    let release = Path::new(FOLDER).join(env::var("RELEASE").expect("RELEASE names the version"));
+    assert!(!release.exists(), "remove {} first", release.display());
+    keep_alarms(&release.join("alarms")).await;
+    windows::keep(&release).await;
+}
+
+/// Writes a data folder in which two messages wait, one is deferred and one is a dead letter.
+async fn keep_alarms(folder: &Path) {
+    let source = Mosquitto::start().await;
+    let acl = "topic write first\ntopic write second\ntopic read #\n";
+    let mut destination = Mosquitto::builder().acl(acl).start().await;
+    let config = |window: &str| {
+        with_alarms(&source, &destination)
+            .route("delivery: outbox")
+            .binding(format!(
+                "deferred: {{ window: {window}, retry_interval: 1s }}"
+            ))
+    };
+    let installation = Installation::new(&config("1s"));
+    let later = config("1h");
+    let mut bridge = installation.bridge(tested_program()).start().await;
+    publish(source.port(), [RawPublish::new("dead", "4710")]).await;
+    until(&bridge, "it is a dead letter", |ledger| {
+        ledger.dead_letters == 1
+    })
+    .await;
+    bridge.sigterm();
+    assert!(bridge.wait().await.success());
+
+    installation.reconfigure(&later);
+    bridge.relaunch();
+    bridge.ready().await;
+    publish(source.port(), [RawPublish::new("deferred", "4711")]).await;
+    until(&bridge, "it is deferred", |ledger| ledger.deferred == 1).await;
+    destination.stop().await;
+    let waiting = [
+        RawPublish::new("first", "4712"),
+        RawPublish::new("second", "4713"),
+    ];
+    publish(source.port(), waiting).await;
+    until_queued(&bridge, 2).await;
+    bridge.sigterm();
+    assert!(bridge.wait().await.success());
+    copy(&installation.data_dir(), folder);
+}

@@ -1,0 +1,738 @@
+//! Each condition and each alert is there with its cause, and ends with it: a real Prometheus, the command line and a
+//! real browser watch real bridges.
+
+mod flow;
+mod views;
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
+use std::time::Duration;
+
+use bridge_runtime::ConditionType as Type;
+use bridge_testkit::{
+    Behaviour, BridgeProcess, CertificateAuthority, CertifiedKeyFiles, Installation, Mosquitto,
+    Postgres, Prometheus, PublishReply, RawClient, RawDisconnect, RawPublish, ScriptedBroker,
+    TestConfig, wait_for,
+};
+
+use self::views::{Views, command, conditions, with_admin};
+use crate::replicas::leave::Member;
+use crate::fixture::{BRIDGE, Line, TIMEOUT, publish, until_live, until_queued};
+
+fn rules() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../config/prometheus/rules.yaml")
+}
+
+/// The rules with seconds in place of minutes.
+fn hurried() -> String {
+    let rules = std::fs::read_to_string(rules()).unwrap();
+    let quick = |line: &str| match line.trim_start().strip_prefix("for: ") {
+        Some(_) => "        for: 1s".to_owned(),
+        None => line.to_owned(),
+    };
+    let rules: Vec<String> = rules.lines().map(quick).collect();
+    let mut rules = rules.join("\n") + "\n";
+    for (from, to) in [
+        ("[10m]", "[10s]"),
+        ("offset 10m", "offset 10s"),
+        ("[20m]", "[20s]"),
+        ("[15m]", "[45s]"),
+        ("[1h]", "[10s]"),
+        ("offset 1h", "offset 10s"),
+        ("[2h]", "[20s]"),
+        ("> 900", "> 2"),
+    ] {
+        assert!(rules.contains(from), "{from}");
+        rules = rules.replace(from, to);
+    }
+    rules
+}
+
+/// Waits until an alert of a bridge fires, has `cure` done, and waits until the alert is over.
+async fn fires(prometheus: &Prometheus, bridge: u16, alert: &str, cure: impl AsyncFnOnce()) {
+    prometheus.until(alert, Some(bridge), true).await;
+    cure().await;
+    prometheus.until(alert, Some(bridge), false).await;
+    println!("{alert}");
+}
+
+/// A broker that answers each message with the code that is set at the moment.
+async fn answering(code: &Arc<AtomicU8>) -> ScriptedBroker {
+    let code = Arc::clone(code);
+    let behaviour =
+        Behaviour::new().reply(move |_| PublishReply::Code(code.load(Ordering::SeqCst)));
+    ScriptedBroker::behaving(behaviour).await
+}
+
+async fn down(views: &Views) {
+    let prometheus = &views.prometheus;
+    let mut line = Line::start(|config| config).await;
+    let port = line.bridge.monitor_port();
+    prometheus.watch(port);
+    prometheus.until("BridgeDown", Some(port), false).await;
+    line.bridge.kill().await;
+    fires(prometheus, port, "BridgeDown", async || {
+        line.bridge.relaunch();
+    })
+    .await;
+}
+
+async fn session_down(views: &Views) {
+    let prometheus = &views.prometheus;
+    let mut line = Line::start(|config| {
+        with_admin(config).binding("queue: { max_entries: 1, on_full: drop_newest }")
+    })
+    .await;
+    let port = line.bridge.monitor_port();
+    prometheus.watch(port);
+    line.destination.stop().await;
+    let messages = ["a", "b", "c"].map(|topic| RawPublish::new(topic, "1"));
+    let dropped = async {
+        prometheus
+            .until("BridgeSessionDown", Some(port), true)
+            .await;
+        line.publish(messages).await;
+        fires(prometheus, port, "BridgeMessagesDropped", async || ()).await;
+    };
+    dropped.await;
+    views
+        .show(
+            &line.bridge,
+            Type::DestinationDown,
+            "destination cloud is not connected",
+        )
+        .await;
+    views
+        .show(
+            &line.bridge,
+            Type::MessagesDropped,
+            "on_full is drop_newest",
+        )
+        .await;
+    prometheus.until("BridgeQueueOld", Some(port), true).await;
+    fires(prometheus, port, "BridgeSessionDown", async || {
+        line.destination.restart().await;
+    })
+    .await;
+    prometheus.until("BridgeQueueOld", Some(port), false).await;
+    views.end(&line.bridge, Type::DestinationDown).await;
+}
+
+async fn subscription_refused(views: &Views) {
+    let prometheus = &views.prometheus;
+    let code = Arc::new(AtomicU8::new(0x87));
+    let granted = Arc::clone(&code);
+    let behaviour = Behaviour::new().suback(move |_| granted.load(Ordering::SeqCst));
+    let source = ScriptedBroker::behaving(behaviour).await;
+    let destination = ScriptedBroker::accepting().await;
+    let installation = Installation::new(&with_admin(TestConfig::between(
+        source.url(),
+        destination.url(),
+    )));
+    let bridge = installation.bridge(BRIDGE).spawn();
+    let port = bridge.monitor_port();
+    prometheus.watch(port);
+    views
+        .show(
+            &bridge,
+            Type::FilterDenied,
+            "source plant refuses a topic filter of all/out: not_authorized (#)",
+        )
+        .await;
+    fires(prometheus, port, "BridgeSubscriptionRefused", async || {
+        code.store(2, Ordering::SeqCst);
+        source.close_all();
+    })
+    .await;
+    views.end(&bridge, Type::FilterDenied).await;
+}
+
+async fn refused_messages(views: &Views) {
+    let prometheus = &views.prometheus;
+    let source = Mosquitto::builder().persistence(true).start().await;
+    let code = Arc::new(AtomicU8::new(0));
+    let destination = answering(&code).await;
+    let config = with_admin(TestConfig::between(source.url(), destination.url()));
+    let few = config
+        .clone()
+        .binding("dead_letters: { max_entries: 1, on_full: hold }");
+    let installation = Installation::new(&few);
+    let bridge = installation.bridge(BRIDGE).start().await;
+    until_live(&bridge, "all/out", 1).await;
+    let port = bridge.monitor_port();
+    prometheus.watch(port);
+    prometheus.until("BridgeDown", Some(port), false).await;
+    // Quota exceeded: it stays at the head of the queue.
+    code.store(0x97, Ordering::SeqCst);
+    publish(source.port(), [RawPublish::new("a", "1")]).await;
+    views
+        .show(&bridge, Type::QueueBlocked, "quota_exceeded (0x97)")
+        .await;
+    fires(prometheus, port, "BridgeQueueBlocked", async || {
+        code.store(0, Ordering::SeqCst);
+    })
+    .await;
+    views.end(&bridge, Type::QueueBlocked).await;
+    // Payload format invalid.
+    code.store(0x99, Ordering::SeqCst);
+    publish(source.port(), [RawPublish::new("a", "1")]).await;
+    fires(prometheus, port, "BridgeDeadLetters", async || ()).await;
+    publish(source.port(), [RawPublish::new("a", "2")]).await;
+    views
+        .show(
+            &bridge,
+            Type::DeadLetters,
+            "all/out has dead letters: 1 payload_format_invalid",
+        )
+        .await;
+    views
+        .show(
+            &bridge,
+            Type::DeadLettersFull,
+            "all/out has no room for more dead letters",
+        )
+        .await;
+    fires(prometheus, port, "BridgeDeadLettersFull", async || {
+        installation.reconfigure(&config);
+        bridge.sighup();
+    })
+    .await;
+    views.end(&bridge, Type::DeadLettersFull).await;
+    command(&bridge, &["delete", "--state", "dead_letter", "--yes"])
+        .await
+        .unwrap();
+    views.end(&bridge, Type::DeadLetters).await;
+}
+
+async fn lost_at_source(views: &Views) {
+    let prometheus = &views.prometheus;
+    let mut source = Mosquitto::builder().persistence(false).start().await;
+    let destination = Mosquitto::start().await;
+    let installation = Installation::new(&with_admin(TestConfig::between(
+        source.url(),
+        destination.url(),
+    )));
+    let bridge = installation.bridge(BRIDGE).start().await;
+    let port = bridge.monitor_port();
+    prometheus.watch(port);
+    prometheus.until("BridgeDown", Some(port), false).await;
+    source.kill().await;
+    prometheus
+        .until("BridgeSessionDown", Some(port), true)
+        .await;
+    views
+        .show(&bridge, Type::SourceDown, "source plant is not connected")
+        .await;
+    source.restart().await;
+    fires(prometheus, port, "BridgeMessagesLostAtSource", async || ()).await;
+    views.end(&bridge, Type::SourceDown).await;
+    views
+        .show(
+            &bridge,
+            Type::SourceLoss,
+            "the broker no longer had the session",
+        )
+        .await;
+}
+
+async fn client_id_taken(views: &Views) {
+    let prometheus = &views.prometheus;
+    let taken = Arc::new(AtomicBool::new(true));
+    let is_taken = Arc::clone(&taken);
+    let source = ScriptedBroker::start(move |mut connection| {
+        let is_taken = Arc::clone(&is_taken);
+        async move {
+            let behaviour = Behaviour::new();
+            let behaviour = if is_taken.load(Ordering::SeqCst) {
+                let taken_over = RawDisconnect {
+                    code: 0x8E,
+                    ..RawDisconnect::default()
+                };
+                behaviour.leave_after(Duration::from_millis(50), taken_over)
+            } else {
+                behaviour
+            };
+            connection.behave(&behaviour).await;
+        }
+    })
+    .await;
+    let destination = ScriptedBroker::accepting().await;
+    let installation = Installation::new(&with_admin(TestConfig::between(
+        source.url(),
+        destination.url(),
+    )));
+    let bridge = installation.bridge(BRIDGE).spawn();
+    let port = bridge.monitor_port();
+    prometheus.watch(port);
+    fires(prometheus, port, "BridgeClientIdTaken", async || {
+        taken.store(false, Ordering::SeqCst);
+    })
+    .await;
+    views
+        .show(
+            &bridge,
+            Type::ClientIdTaken,
+            "client id of session plant: session_taken_over",
+        )
+        .await;
+}
+
+async fn connection_unstable(views: &Views) {
+    let (source, destination) = (
+        ScriptedBroker::accepting().await,
+        ScriptedBroker::accepting().await,
+    );
+    let config = with_admin(TestConfig::between(source.url(), destination.url()));
+    let installation = Installation::new(&config);
+    let bridge = installation.bridge(BRIDGE).start().await;
+    wait_for("the closes are reported", TIMEOUT, async || {
+        destination.close_all();
+        let found = conditions(&bridge, Type::ConnectionUnstable).await?;
+        (!found.is_empty()).then_some(())
+    })
+    .await;
+    views
+        .show(
+            &bridge,
+            Type::ConnectionUnstable,
+            "a guess: the line breaks, or another client",
+        )
+        .await;
+    assert_eq!(
+        conditions(&bridge, Type::ClientIdTaken).await,
+        Some(Vec::new())
+    );
+}
+
+fn may_mount() -> bool {
+    let mut probe = std::process::Command::new("unshare");
+    probe
+        .args(["--mount", "true"])
+        .status()
+        .is_ok_and(|status| status.success())
+}
+
+/// The data folder is a small disk of its own, if this user may mount one.
+async fn disk_full(views: &Views) {
+    let prometheus = &views.prometheus;
+    let source = Mosquitto::builder().persistence(true).start().await;
+    let mut destination = Mosquitto::start().await;
+    let installation = Installation::new(&with_admin(TestConfig::between(
+        source.url(),
+        destination.url(),
+    )));
+    let data = installation.data_dir();
+    std::fs::create_dir(&data).unwrap();
+    let small = "mount -t tmpfs -o size=80m tmpfs \"$0\" && exec \"$@\"";
+    let bridge = BridgeProcess::builder("unshare")
+        .args(["--mount", "sh", "-c", small])
+        .arg(&data)
+        .arg(BRIDGE)
+        .arg("run")
+        .arg(installation.config_path());
+    if !may_mount() {
+        return;
+    }
+    let port = monitor_port(&installation);
+    let bridge = bridge.monitor_port(port).start().await;
+    until_live(&bridge, "all/out", 1).await;
+    prometheus.watch(port);
+    // Seen from outside of its namespace.
+    let inside = format!("/proc/{}/root{}", bridge.pid().unwrap(), data.display());
+    let filler = Path::new(&inside).join("filler");
+    let _ = std::fs::write(&filler, vec![0; 100 << 20]);
+    views
+        .show(&bridge, Type::StoreNearlyFull, "0 B of 80.0 MiB are free")
+        .await;
+    publish(
+        source.port(),
+        (0..2_000).map(|n| RawPublish::new(format!("a/{n}"), n.to_string()).qos(0)),
+    )
+    .await;
+    views
+        .show(
+            &bridge,
+            Type::TrailIncomplete,
+            "the trail cannot be written",
+        )
+        .await;
+    destination.stop().await;
+    let mut client = RawClient::connect(source.port(), "publisher")
+        .await
+        .unwrap();
+    for _ in 0..400 {
+        client
+            .publish(RawPublish::new("a", vec![1; 100_000]).qos(1))
+            .await
+            .unwrap();
+    }
+    prometheus
+        .until("BridgeDiskAlmostFull", Some(port), true)
+        .await;
+    views
+        .show(&bridge, Type::DiskFull, "the disk is full")
+        .await;
+    views
+        .show(
+            &bridge,
+            Type::SourceHeldUp,
+            "source plant is held up: the disk is full",
+        )
+        .await;
+    assert!(!bridge.stderr().contains("nothing is lost"));
+    fires(prometheus, port, "BridgeDiskFull", async || {
+        std::fs::remove_file(&filler).unwrap();
+    })
+    .await;
+    prometheus
+        .until("BridgeDiskAlmostFull", Some(port), false)
+        .await;
+    for kind in [Type::DiskFull, Type::SourceHeldUp, Type::StoreNearlyFull] {
+        views.end(&bridge, kind).await;
+    }
+}
+
+/// The port that the configuration names.
+fn monitor_port(installation: &Installation) -> u16 {
+    let config = std::fs::read_to_string(installation.config_path()).unwrap();
+    let rest = config
+        .split_once("monitor: { listen: \"127.0.0.1:")
+        .unwrap()
+        .1;
+    rest.split('"').next().unwrap().parse().unwrap()
+}
+
+async fn disk_fails(views: &Views) {
+    let prometheus = &views.prometheus;
+    let mut line = Line::start(with_admin).await;
+    let port = line.bridge.monitor_port();
+    line.destination.stop().await;
+    line.publish((0..100).map(|n| RawPublish::new("a", format!("message {n}"))))
+        .await;
+    until_queued(&line.bridge, 100).await;
+    line.bridge.sigterm();
+    line.bridge.wait().await;
+    let journal = line.installation.data_dir().join("journal");
+    let segment = std::fs::read_dir(journal)
+        .unwrap()
+        .map(|entry| entry.unwrap().path())
+        .min();
+    let segment = segment.unwrap();
+    let mut bytes = std::fs::read(&segment).unwrap();
+    let middle = bytes
+        .windows(10)
+        .position(|text| text == b"message 50")
+        .unwrap();
+    bytes[middle] ^= 1;
+    std::fs::write(&segment, bytes).unwrap();
+    line.bridge.relaunch();
+    prometheus.watch(port);
+    views
+        .show(&line.bridge, Type::StoreDamaged, "the journal was damaged")
+        .await;
+    fires(prometheus, port, "BridgeDiskFails", async || {
+        // Damage is told once.
+        line.bridge.sigterm();
+        line.bridge.wait().await;
+        line.bridge.relaunch();
+    })
+    .await;
+}
+
+async fn database_fails(views: &Views) {
+    let prometheus = &views.prometheus;
+    let mut database = Postgres::start().await;
+    let store = format!(
+        "store: {{ postgres: {{ url: \"{}\", password_file: \"{}\", lease_ttl: 5s }} }}",
+        database.url(),
+        database.password_file().display()
+    );
+    let line = Line::start(|config| with_admin(config).top(store)).await;
+    let port = line.bridge.monitor_port();
+    prometheus.watch(port);
+    prometheus.until("BridgeDown", Some(port), false).await;
+    database.kill().await;
+    views
+        .show(
+            &line.bridge,
+            Type::StoreFailing,
+            "the store of the queues fails",
+        )
+        .await;
+    fires(prometheus, port, "BridgeDatabaseFails", async || {
+        database.restart().await;
+    })
+    .await;
+    views.end(&line.bridge, Type::StoreFailing).await;
+}
+
+async fn no_active_replica(views: &Views) {
+    let prometheus = &views.prometheus;
+    let folder = tempfile::tempdir().unwrap();
+    let at = |name: &str| folder.path().join(name);
+    std::fs::create_dir(at("shared")).unwrap();
+    let lease = format!(
+        "lease: {{ store: file, path: \"{}\", lease_ttl: 5s }}",
+        at("shared/lease").display()
+    );
+    let exclusive = "session_mode: exclusive";
+    let mut line = Line::start(|config| {
+        with_admin(config)
+            .top(lease)
+            .plant(exclusive)
+            .cloud(exclusive)
+    })
+    .await;
+    until_live(&line.bridge, "all/out", 1).await;
+    line.destination.stop().await;
+    line.publish([RawPublish::new("a", "1")]).await;
+    line.queued(1).await;
+    prometheus.watch(line.bridge.monitor_port());
+    std::fs::rename(at("shared"), at("away")).unwrap();
+    prometheus.until("BridgeNoActiveReplica", None, true).await;
+    views
+        .show(
+            &line.bridge,
+            Type::NoActiveReplica,
+            "no replica is known to be active",
+        )
+        .await;
+    views
+        .show(
+            &line.bridge,
+            Type::QueueUnattended,
+            "all/out wait at this replica, which is on standby",
+        )
+        .await;
+    std::fs::rename(at("away"), at("shared")).unwrap();
+    views.end(&line.bridge, Type::NoActiveReplica).await;
+    views.end(&line.bridge, Type::QueueUnattended).await;
+    prometheus.until("BridgeNoActiveReplica", None, false).await;
+    println!("BridgeNoActiveReplica");
+}
+
+async fn certificate_ends(views: &Views) {
+    let prometheus = &views.prometheus;
+    let authority = CertificateAuthority::new();
+    let server = authority.server();
+    let broker = Mosquitto::builder().mutual_tls(&server, authority.certificate());
+    let (source, destination) = (Mosquitto::start().await, broker.start().await);
+    let today = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC);
+    let soon = today.checked_add(jiff::Span::new().days(5)).unwrap();
+    let month = u8::try_from(soon.month()).unwrap();
+    let day = u8::try_from(soon.day()).unwrap();
+    let ends = authority.client_until("bridge", soon.year().into(), month, day);
+    let folder = tempfile::tempdir().unwrap();
+    let files = CertifiedKeyFiles {
+        certificate: folder.path().join("client.pem"),
+        key: folder.path().join("client.key"),
+    };
+    let put = |identity: &CertifiedKeyFiles| {
+        std::fs::copy(&identity.certificate, &files.certificate).unwrap();
+        std::fs::copy(&identity.key, &files.key).unwrap();
+    };
+    put(&ends);
+    let tls = format!(
+        "tls: {{ ca_file: {}, certificate_file: {}, key_file: {} }}",
+        authority.certificate().display(),
+        files.certificate.display(),
+        files.key.display()
+    );
+    let url = format!("mqtts://localhost:{}", destination.mutual_tls_port());
+    let installation =
+        Installation::new(&with_admin(TestConfig::between(source.url(), url)).cloud(&tls));
+    let bridge = installation.bridge(BRIDGE).start().await;
+    let port = bridge.monitor_port();
+    prometheus.watch(port);
+    views
+        .show(
+            &bridge,
+            Type::CertificateExpiring,
+            "the certificate of session cloud expires soon",
+        )
+        .await;
+    fires(prometheus, port, "BridgeCertificateEnds", async || {
+        put(&authority.client_until("bridge", 2045, 1, 1));
+    })
+    .await;
+    views.end(&bridge, Type::CertificateExpiring).await;
+
+    // No MQTT connection reports the certificate of an HTTP session.
+    put(&ends);
+    let http = with_admin(TestConfig::between(source.url(), "https://localhost:1/")).cloud(tls);
+    let yaml = http.to_yaml(port).replace("client_id: bridge-cloud", "");
+    std::fs::write(installation.config_path(), yaml).unwrap();
+    bridge.sighup();
+    views
+        .show(&bridge, Type::DestinationDown, "https://localhost:1")
+        .await;
+    views
+        .show(
+            &bridge,
+            Type::CertificateExpiring,
+            "the certificate of session cloud expires soon",
+        )
+        .await;
+}
+
+async fn members(views: &Views) {
+    let (source, destination) = tokio::join!(Mosquitto::start(), Mosquitto::start());
+    let database = Postgres::start().await;
+    let config = TestConfig::between(source.url(), destination.url());
+    let config = with_admin(config).topics(&["$share/group/#"]);
+    let staying = Member::sharing(&config, &database, 0).await;
+    let mut away = Member::sharing(&config, &database, 1).await;
+    let port = staying.bridge.monitor_port();
+    views.prometheus.watch(port);
+    away.bridge.kill().await;
+    staying.until_one_is_away(true).await;
+    views
+        .show(&staying.bridge, Type::MemberAway, "edge-1 is away")
+        .await;
+    fires(&views.prometheus, port, "BridgeMemberAway", async || {
+        away.restart().await;
+    })
+    .await;
+    command(&away.bridge, &["leave"]).await.unwrap();
+    views
+        .show(&away.bridge, Type::Leaving, "has left its group")
+        .await;
+}
+
+async fn by_hand(views: &Views) {
+    let prometheus = &views.prometheus;
+    let mut line = Line::start(with_admin).await;
+    let port = line.bridge.monitor_port();
+    prometheus.watch(port);
+    let steer = async |verb| {
+        command(&line.bridge, &["bindings", verb, "all/out"])
+            .await
+            .unwrap();
+    };
+    steer("pause").await;
+    views
+        .show(
+            &line.bridge,
+            Type::BindingPaused,
+            "an operator has paused all/out",
+        )
+        .await;
+    fires(prometheus, port, "BridgeBindingPaused", async || {
+        steer("resume").await;
+    })
+    .await;
+
+    let file = line.installation.config_path();
+    let good = std::fs::read(&file).unwrap();
+    std::fs::write(&file, "bridge: [").unwrap();
+    line.bridge.sighup();
+    views.end(&line.bridge, Type::BindingPaused).await;
+    views
+        .show(
+            &line.bridge,
+            Type::ReloadRejected,
+            "the changed configuration file is not in use",
+        )
+        .await;
+    fires(
+        prometheus,
+        port,
+        "BridgeConfigurationNotApplied",
+        async || {
+            std::fs::write(&file, &good).unwrap();
+            line.bridge.sighup();
+        },
+    )
+    .await;
+    views.end(&line.bridge, Type::ReloadRejected).await;
+
+    let renamed = String::from_utf8_lossy(&good).replace("bridge-cloud", "other");
+    std::fs::write(&file, renamed).unwrap();
+    views
+        .show(
+            &line.bridge,
+            Type::ReloadWaiting,
+            "only a reload applies it",
+        )
+        .await;
+    line.bridge.sighup();
+    views.end(&line.bridge, Type::ReloadWaiting).await;
+
+    // The source gets another broker and client id, without `moved_from`.
+    line.source.stop().await;
+    let successor = Mosquitto::start().await;
+    let moved = String::from_utf8_lossy(&good)
+        .replace(&line.source.url(), &successor.url())
+        .replace("bridge-plant", "moved");
+    std::fs::write(&file, &moved).unwrap();
+    line.bridge.sighup();
+    views
+        .show(&line.bridge, Type::SessionLeftBehind, "bridge-plant")
+        .await;
+    let abandoned = moved + "removed: [bridge-plant]\n";
+    std::fs::write(&file, abandoned).unwrap();
+    line.bridge.sighup();
+    views.end(&line.bridge, Type::SessionLeftBehind).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for the alerts of Prometheus"]
+async fn i32_each_condition_and_each_alert_is_there_with_its_cause_and_ends_with_it() {
+    let views = Views::start(&hurried()).await;
+    let watch = &views;
+    tokio::join!(
+        down(watch),
+        session_down(watch),
+        subscription_refused(watch),
+        refused_messages(watch),
+        lost_at_source(watch),
+        client_id_taken(watch),
+        connection_unstable(watch),
+        disk_full(watch),
+        disk_fails(watch),
+        database_fails(watch),
+        no_active_replica(watch),
+        certificate_ends(watch),
+        by_hand(watch),
+        Box::pin(members(watch)),
+        Box::pin(flow::all(watch)),
+    );
+    let mut unseen = views.unseen();
+    let on_a_small_disk = [Type::DiskFull, Type::StoreNearlyFull, Type::TrailIncomplete];
+    unseen.retain(|kind| may_mount() || !on_a_small_disk.contains(kind));
+    assert_eq!(unseen, []);
+}
+
+#[tokio::test]
+async fn the_rules_are_valid_and_each_has_a_runbook() {
+    let text = std::fs::read_to_string(rules()).unwrap();
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/src/alerts.md");
+    let page = std::fs::read_to_string(page).unwrap();
+    let names = text
+        .lines()
+        .filter_map(|line| line.trim().strip_prefix("- alert: "));
+    let names: Vec<&str> = names.collect();
+    assert!(names.len() > 10, "{names:?}");
+    for name in &names {
+        assert!(
+            page.contains(&format!("\n## {name}\n")),
+            "{name} has no runbook"
+        );
+        let link = format!("runbook: alerts.md#{}", name.to_lowercase());
+        assert!(text.contains(&link), "{link}");
+    }
+    assert_eq!(page.matches("\n## Bridge").count(), names.len());
+    let types = include_str!("../../../../../docs/src/conditions.md");
+    for kind in Type::ALL {
+        let (severity, runbook) = (kind.severity().as_str(), kind.runbook());
+        assert!(names.contains(&runbook), "{kind} has no runbook");
+        let row = types
+            .lines()
+            .find(|row| row.starts_with(&format!("| `{kind}` | {severity}")));
+        assert!(
+            row.is_some_and(|row| row.contains(&format!("[{runbook}]"))),
+            "{kind} in the book"
+        );
+    }
+}

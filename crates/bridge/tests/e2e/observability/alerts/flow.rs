@@ -1,0 +1,354 @@
+//! Messages that are late or stand still although the sessions are connected.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
+use std::time::Duration;
+
+use bridge_runtime::ConditionType as Type;
+use bridge_testkit::systems::HttpApp;
+use bridge_testkit::{
+    Behaviour, Installation, Mosquitto, RawClient, RawPublish, ScriptedBroker, TestConfig,
+};
+
+use super::views::{Views, admin_section, command, with_admin};
+use super::{answering, fires};
+use crate::fixture::{BRIDGE, Line, Withholding, publish, until_live};
+
+pub(super) async fn all(views: &Views) {
+    tokio::join!(
+        full_queue(views),
+        refusing(views),
+        failing_step(views),
+        stalled(views),
+        slow(views),
+        silent(views),
+        not_subscribed(views),
+        overloaded(views),
+        retired(views),
+        unrouted(views),
+        unrecognised_replays(views),
+        steps(views),
+    );
+}
+
+fn messages(topic: &str, count: usize) -> impl Iterator<Item = RawPublish> {
+    (0..count).map(move |n| RawPublish::new(topic, n.to_string()))
+}
+
+/// One full queue beside a healthy route of the same source.
+async fn full_queue(views: &Views) {
+    let (source, mut cloud, near) =
+        tokio::join!(Mosquitto::start(), Mosquitto::start(), Mosquitto::start());
+    cloud.stop().await;
+    let archive = "  archive:\n    from: { session: plant, topics: [a] }\n    \
+                   bindings: { cloud: { session: cloud, queue: { max_entries: 5 } } }\n";
+    let installation = Installation::with(|port| {
+        let (admin, plant, cloud, near) = (admin_section(), source.url(), cloud.url(), near.url());
+        format!(
+            "bridge: {{ id: test }}\ndata_dir: data\nmonitor: {{ listen: '127.0.0.1:{port}' }}\n{admin}\n\
+             sessions:\n  plant: {{ url: '{plant}', client_id: a }}\n  \
+             cloud: {{ url: '{cloud}', client_id: b }}\n  near: {{ url: '{near}', client_id: c }}\n\
+             routes:\n{archive}  alarms:\n    from: {{ session: plant, topics: [b] }}\n    \
+             bindings: {{ near: {{ session: near }} }}\n"
+        )
+    });
+    let bridge = installation.bridge(BRIDGE).start().await;
+    let (prometheus, port) = (&views.prometheus, bridge.monitor_port());
+    prometheus.watch(port);
+    publish(source.port(), messages("a", 10)).await;
+    views
+        .show(
+            &bridge,
+            Type::QueueFull,
+            "the queue of archive/cloud is full",
+        )
+        .await;
+    let held_up = "source plant is held up: the queue of archive/cloud is full";
+    views.show(&bridge, Type::SourceHeldUp, held_up).await;
+    let status = command(&bridge, &["status"]).await.unwrap();
+    let healthy = status
+        .lines()
+        .find(|line| line.trim_start().starts_with("alarms/near "));
+    assert!(healthy.unwrap().contains("source_held_up"), "{status}");
+    let found = command(&bridge, &["find", "a", "--limit", "1"])
+        .await
+        .unwrap();
+    assert!(
+        found.contains("destination cloud is not connected"),
+        "{found}"
+    );
+    prometheus
+        .until("BridgeMessagesStopped", Some(port), true)
+        .await;
+    fires(prometheus, port, "BridgeQueueFull", async || {
+        installation.edit(|file| file.replace(archive, "") + "removed: [archive/cloud]\n");
+        bridge.sighup();
+    })
+    .await;
+    views.end(&bridge, Type::SourceHeldUp).await;
+    views
+        .show(
+            &bridge,
+            Type::QueueOrphaned,
+            "claims the queue of archive/cloud",
+        )
+        .await;
+    prometheus
+        .until("BridgeQueueUnattended", Some(port), true)
+        .await;
+}
+
+async fn retired(views: &Views) {
+    let mut line = Line::start(with_admin).await;
+    line.destination.stop().await;
+    line.publish(messages("a", 3)).await;
+    line.queued(3).await;
+    let successor = "      next: { session: cloud, add_prefix: next/ }";
+    line.installation
+        .edit(|file| format!("{file}        retired: true\n{successor}\n"));
+    views.show(&line.bridge, Type::Retiring, "all/out").await;
+    line.destination.restart().await;
+    views.show(&line.bridge, Type::Removable, "all/out").await;
+    views.end(&line.bridge, Type::Retiring).await;
+    let old = "      out:\n        session: cloud\n        retired: true\n";
+    line.installation.edit(|file| file.replace(old, ""));
+    views.end(&line.bridge, Type::Removable).await;
+}
+
+async fn unrecognised_replays(views: &Views) {
+    let mut line = Line::start(|config| {
+        let config = with_admin(config).topics(&["v/#"]);
+        config.plant("protocol: 3.1.1").plant("bridge_bit: true")
+    })
+    .await;
+    line.bridge.kill().await;
+    line.publish([RawPublish::new("v/a", "1").retained()]).await;
+    line.installation
+        .edit(|file| file.replace("topics:", "retained_replays: skip, topics:"));
+    line.bridge.relaunch();
+    views
+        .show(&line.bridge, Type::ReplaysUnrecognised, "cannot skip")
+        .await;
+}
+
+/// The broker has a backlog for a filter that the file has lost.
+async fn unrouted(views: &Views) {
+    let mut line = Line::start(|config| with_admin(config).topics(&["old/#"])).await;
+    line.bridge.kill().await;
+    line.publish(messages("old/a", 1)).await;
+    line.installation
+        .edit(|file| file.replace("old/#", "new/#"));
+    line.bridge.relaunch();
+    let (prometheus, port) = (&views.prometheus, line.bridge.monitor_port());
+    prometheus.watch(port);
+    views
+        .show(&line.bridge, Type::MessagesUnrouted, "no route")
+        .await;
+    prometheus
+        .until("BridgeMessagesDropped", Some(port), true)
+        .await;
+}
+
+async fn failing_step(views: &Views) {
+    let line = Line::start(|config| with_admin(config.route("steps: [filter: .on]"))).await;
+    line.publish(vec![RawPublish::new("t/a", "{}"); 3]).await;
+    let failing = "a step fails on each new message of all/out";
+    views.show(&line.bridge, Type::StepFailing, failing).await;
+    line.publish([RawPublish::new("t/a", r#"{"on": true}"#)])
+        .await;
+    views.end(&line.bridge, Type::StepFailing).await;
+}
+
+/// Every message is refused.
+async fn refusing(views: &Views) {
+    let (source, code) = (Mosquitto::start().await, Arc::new(AtomicU8::new(0x87)));
+    let destination = answering(&code).await;
+    let config = TestConfig::between(source.url(), destination.url());
+    let config = config
+        .route("delivery: outbox")
+        .binding("deferred: { retry_interval: 1s }");
+    let installation = Installation::new(&with_admin(config));
+    let bridge = installation.bridge(BRIDGE).start().await;
+    publish(source.port(), messages("a", 5)).await;
+    let refusing = "destination cloud refuses all messages of all/out: not_authorized (0x87)";
+    views
+        .show(&bridge, Type::DestinationRefusing, refusing)
+        .await;
+    views
+        .show(&bridge, Type::MessagesDeferred, "not_authorized")
+        .await;
+    code.store(0, Ordering::SeqCst);
+    views.end(&bridge, Type::DestinationRefusing).await;
+    views.end(&bridge, Type::MessagesDeferred).await;
+}
+
+async fn stalled(views: &Views) {
+    let (source, destination) = (Mosquitto::start().await, Withholding::start().await);
+    let config = TestConfig::between(source.url(), destination.broker.url());
+    let installation = Installation::new(&with_admin(config.cloud("answer_timeout: 10m")));
+    let bridge = installation.bridge(BRIDGE).start().await;
+    until_live(&bridge, "all/out", 1).await;
+    publish(source.port(), messages("a", 1)).await;
+    views
+        .show(
+            &bridge,
+            Type::DestinationStalled,
+            "it is connected, but does not answer",
+        )
+        .await;
+    destination.release().await;
+    views.end(&bridge, Type::DestinationStalled).await;
+}
+
+/// A backlog may leave at two messages a second, and then five a second arrive.
+async fn slow(views: &Views) {
+    let mut line =
+        Line::start(|config| with_admin(config).binding("catch_up: { rate: 2/s }")).await;
+    line.destination.stop().await;
+    line.publish(messages("a", 500)).await;
+    line.queued(500).await;
+    // Only messages that have waited for five seconds are sent at that rate.
+    bridge_testkit::wait_for("the backlog is old", crate::fixture::TIMEOUT, async || {
+        let age = line
+            .bridge
+            .metrics()
+            .await
+            .whole("bridge_queue_oldest_age_seconds", &[])?;
+        (age > 7).then_some(())
+    })
+    .await;
+    line.destination.restart().await;
+    views
+        .show(&line.bridge, Type::CatchingUp, "sent at 2 per second")
+        .await;
+    let mut client = RawClient::connect(line.source.port(), "steady")
+        .await
+        .unwrap();
+    let steady = async {
+        let mut ticks = tokio::time::interval(Duration::from_millis(50));
+        loop {
+            ticks.tick().await;
+            client.publish(RawPublish::new("a", "new")).await.unwrap();
+        }
+    };
+    tokio::select! {
+        () = views.show(&line.bridge, Type::QueueGrowing, "and its queue will be full in about") => {}
+        () = steady => {}
+    }
+    views.end(&line.bridge, Type::QueueGrowing).await;
+}
+
+/// A device with a wrong clock has more alarms than the memory takes.
+async fn steps(views: &Views) {
+    let steps = r#"steps: [time: '0', split: 'range(1000) + .', alarm: { raise: 'true', for: 1h, key: '"\(.) \($topic)"' }]"#;
+    let line = Line::start(|config| {
+        with_admin(config)
+            .route(steps)
+            .top("limits: { memory: 64 MiB }")
+    })
+    .await;
+    let topic = "t".repeat(900);
+    line.publish((0..5).map(|n| RawPublish::new(&topic, (n * 1_000).to_string())))
+        .await;
+    views
+        .show(&line.bridge, Type::WrongClock, "have a wrong clock")
+        .await;
+    views
+        .show(
+            &line.bridge,
+            Type::StepMemoryFull,
+            "have no memory for more state",
+        )
+        .await;
+}
+
+/// The source withdraws the right to read, and does not say so.
+async fn silent(views: &Views) {
+    let source = Mosquitto::builder().acl("topic readwrite #").start().await;
+    let every = |config| with_admin(config).route("expect_every: 2s");
+    let line = Line::between(source, Mosquitto::start().await, every).await;
+    let mut client = RawClient::connect(line.source.port(), "steady")
+        .await
+        .unwrap();
+    let steady = async {
+        let mut ticks = tokio::time::interval(Duration::from_millis(200));
+        loop {
+            ticks.tick().await;
+            client.publish(RawPublish::new("a", "new")).await.unwrap();
+        }
+    };
+    let withdraw = async {
+        line.drained(1).await;
+        line.source.reload("topic write #").await;
+        views
+            .show(
+                &line.bridge,
+                Type::RouteSilent,
+                "no message arrives from source plant for all/out",
+            )
+            .await;
+        let status = command(&line.bridge, &["status"]).await.unwrap();
+        assert!(
+            status.contains("last received") && !status.contains("nothing since the start"),
+            "{status}"
+        );
+        line.source.reload("topic readwrite #").await;
+        views.end(&line.bridge, Type::RouteSilent).await;
+    };
+    tokio::select! {
+        () = withdraw => {}
+        () = steady => {}
+    }
+}
+
+async fn not_subscribed(views: &Views) {
+    let answers = Arc::new(AtomicBool::new(false));
+    let is_answering = Arc::clone(&answers);
+    let source = ScriptedBroker::start(move |mut connection| {
+        let answers = is_answering.load(Ordering::SeqCst);
+        async move {
+            if answers {
+                return connection.behave(&Behaviour::new()).await;
+            }
+            connection.accept(&[]).await;
+            connection.until_closed().await;
+        }
+    })
+    .await;
+    let destination = ScriptedBroker::accepting().await;
+    let config = TestConfig::between(source.url(), destination.url());
+    let patient = config.plant("answer_timeout: 10m").plant("keep_alive: 10m");
+    let installation = Installation::new(&with_admin(patient));
+    let bridge = installation.bridge(BRIDGE).spawn();
+    views
+        .show(
+            &bridge,
+            Type::SourceNotSubscribed,
+            "source plant has not granted",
+        )
+        .await;
+    answers.store(true, Ordering::SeqCst);
+    source.close_all();
+    views.end(&bridge, Type::SourceNotSubscribed).await;
+}
+
+async fn overloaded(views: &Views) {
+    let (source, app) = (Mosquitto::start().await, HttpApp::start().await);
+    let url = format!("http://127.0.0.1:{}/", app.port());
+    let config = with_admin(TestConfig::between(source.url(), url));
+    let installation =
+        Installation::with(|port| config.to_yaml(port).replace("client_id: bridge-cloud", ""));
+    let bridge = installation.bridge(BRIDGE).start().await;
+    until_live(&bridge, "all/out", 1).await;
+    app.answer(|_, _| "429 No\nretry-after: 5\n\nslow down".to_owned());
+    publish(source.port(), messages("a", 1)).await;
+    views
+        .show(
+            &bridge,
+            Type::DestinationOverloaded,
+            "HTTP 429 Too Many Requests: slow down",
+        )
+        .await;
+    app.answer(|_, _| "200 OK\n\n".to_owned());
+    views.end(&bridge, Type::DestinationOverloaded).await;
+}

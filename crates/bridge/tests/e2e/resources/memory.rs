@@ -1,0 +1,592 @@
+//! The memory budget holds, whatever is published (I34).
+//!
+//! Each test sends several times what its budget could hold. With `BRIDGE_FULL_SIZE=1` the tests have
+//! larger sizes, and `--nocapture` shows their figures. `BRIDGE_PROGRAM`
+//! names an optimised build, whose whole resident memory is then checked too.
+
+use std::fmt::Write as _;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use bridge_testkit::{
+    ArrivalCounts, BridgeProcess, Installation, MessageCollector, Mosquitto, Postgres, RawProperty,
+    RawPublish, numbered, wait_for,
+};
+
+use crate::fixture::{publish, said, tested_program};
+
+const MIB: usize = 1 << 20;
+/// With `topic`, a restarted Mosquitto 2.0.11 drops the messages for the collector until that has connected again.
+const ALLOWED: &str = "pattern readwrite #\n";
+const DENIED: &str = "topic read #\ntopic write testkit/#\n";
+
+/// The value for a short test, or the one for the full size.
+fn sized(short: u64, full: u64) -> u64 {
+    let is_full = std::env::var_os("BRIDGE_FULL_SIZE").is_some();
+    if is_full { full } else { short }
+}
+
+fn timeout() -> Duration {
+    Duration::from_secs(sized(120, 1_800))
+}
+
+/// The highest memory use of the processes of a test so far, in KiB.
+#[derive(Debug, Default)]
+struct PeakMemory {
+    pid: Option<u32>,
+    resident: u64,
+    /// Without the code of the program, of which a debug build has much more.
+    anonymous: u64,
+}
+
+impl PeakMemory {
+    fn measure(&mut self) -> Option<()> {
+        let status = std::fs::read_to_string(format!("/proc/{}/status", self.pid?)).ok()?;
+        let kib = |name| -> Option<u64> {
+            let line = status.lines().find_map(|line| line.strip_prefix(name))?;
+            line.trim().trim_end_matches(" kB").parse().ok()
+        };
+        self.resident = self.resident.max(kib("VmHWM:")?);
+        self.anonymous = self.anonymous.max(kib("RssAnon:")?);
+        Some(())
+    }
+}
+
+/// A bridge with a small budget, whose destination is away. Route `n` takes the topics below `t/n`.
+struct Gateway {
+    source: Mosquitto,
+    destination: Mosquitto,
+    installation: Installation,
+    bridge: BridgeProcess,
+    peak: Arc<Mutex<PeakMemory>>,
+}
+
+/// What differs between the configurations of the tests.
+#[derive(Default)]
+struct GatewayOptions<'a> {
+    more_routes: u64,
+    binding: &'a str,
+    database: Option<&'a Postgres>,
+    /// The bridge reads from an HTTP source at this port.
+    http_port: Option<u16>,
+    admin_port: Option<u16>,
+}
+
+impl Gateway {
+    async fn start(options: GatewayOptions<'_>) -> Self {
+        let source = Mosquitto::builder().terse().start().await;
+        let destination = Mosquitto::builder().terse().persistence(true).acl(ALLOWED);
+        let mut destination = destination.start().await;
+        // The broker keeps the session of the collector, which would not wait for a long outage.
+        drop(MessageCollector::start(destination.port(), "t/#").await);
+        destination.stop().await;
+        let store = options.database.map_or_else(String::new, |database| {
+            let (url, password) = (database.url(), database.password_file());
+            let login = format!("url: '{url}', password_file: '{}'", password.display());
+            format!("store: {{ postgres: {{ {login} }} }}")
+        });
+        let plant = options.http_port.map_or_else(
+            || format!("url: '{}', client_id: plant", source.url()),
+            |port| format!("url: 'http://127.0.0.1:{port}', settle_timeout: 5m"),
+        );
+        let admin = options.admin_port.map_or_else(String::new, |port| {
+            format!(
+                "admin: {{ listen: '127.0.0.1:{port}', token: the-token-of-the-tests-of-memory }}"
+            )
+        });
+        let installation = Installation::with(|port| {
+            let mut yaml = format!(
+                "bridge: {{ id: test }}
+data_dir: data
+monitor: {{ listen: '127.0.0.1:{port}' }}
+limits: {{ memory: {} MiB }}
+{store}
+{admin}
+sessions:
+  plant: {{ {plant} }}
+  cloud: {{ url: '{}', client_id: cloud, reconnect: {{ min: 20ms, max: 200ms }} }}
+routes:
+",
+                sized(64, 128),
+                destination.url()
+            );
+            for n in 0..=options.more_routes {
+                let from = format!("{{ session: plant, topics: ['t/{n}/#'] }}");
+                let out = format!("{{ session: cloud, {} }}", options.binding);
+                writeln!(
+                    yaml,
+                    "  r{n}: {{ from: {from}, bindings: {{ out: {out} }} }}"
+                )
+                .unwrap();
+            }
+            yaml
+        });
+        let bridge = installation.bridge(tested_program()).start().await;
+        let peak = Arc::new(Mutex::new(PeakMemory::default()));
+        peak.lock().unwrap().pid = bridge.pid();
+        let watched = Arc::downgrade(&peak);
+        std::thread::spawn(move || {
+            while let Some(peak) = watched.upgrade() {
+                peak.lock().unwrap().measure();
+                #[expect(clippy::disallowed_methods, reason = "this thread only takes samples")]
+                std::thread::sleep(Duration::from_millis(10));
+            }
+        });
+        Self {
+            source,
+            destination,
+            installation,
+            bridge,
+            peak,
+        }
+    }
+
+    /// Waits until `condition` is true for the numbers of queued, deferred and dead messages.
+    async fn until(&self, what: &str, condition: impl Fn([u64; 3]) -> bool) -> [u64; 3] {
+        wait_for(what, timeout(), async || {
+            // The metrics of many routes take the time of the bridge.
+            tokio::time::sleep(Duration::from_millis(100)).await;
+            let metrics = self.bridge.metrics().await;
+            let sum = |name: &str| metrics.whole(&format!("bridge_{name}"), &[]).unwrap_or(0);
+            assert_eq!(sum("dropped_total"), 0);
+            let stored = ["queue_depth", "queue_deferred", "dead_letters"].map(sum);
+            condition(stored).then_some(stored)
+        })
+        .await
+    }
+
+    async fn queue(&self, count: u64, message: impl Fn(u64) -> RawPublish) {
+        publish(self.source.port(), (0..count).map(message)).await;
+        self.until("all are queued", |[queued, ..]| queued == count)
+            .await;
+    }
+
+    async fn stop(&mut self) {
+        self.bridge.sigterm();
+        assert!(self.bridge.wait().await.success());
+    }
+
+    async fn start_again(&mut self) {
+        self.bridge.relaunch();
+        self.peak.lock().unwrap().pid = self.bridge.pid();
+        self.bridge.ready().await;
+    }
+
+    /// Changes the budget of the next start, in MiB, and forgets the memory of earlier runs.
+    fn change_budget(&self, from: u64, to: u64) {
+        let (path, text) = (self.installation.config_path(), |mib| {
+            format!("memory: {mib} MiB")
+        });
+        let yaml = std::fs::read_to_string(&path).unwrap();
+        std::fs::write(&path, yaml.replace(&text(from), &text(to))).unwrap();
+        *self.peak.lock().unwrap() = PeakMemory::default();
+    }
+
+    /// Restarts the bridge. The destination returns, and refuses everything.
+    async fn destination_refuses(&mut self) -> MessageCollector {
+        self.stop().await;
+        let collector = self.destination_returns().await;
+        self.destination.reload(DENIED).await;
+        self.start_again().await;
+        collector
+    }
+
+    async fn destination_returns(&mut self) -> MessageCollector {
+        self.destination.restart().await;
+        MessageCollector::start(self.destination.port(), "t/#").await
+    }
+
+    /// The destination returns, and the bridge is restarted while it sends `count` messages.
+    async fn drain(mut self, name: &str, count: u64) -> ArrivalCounts {
+        let collector = self.destination_returns().await;
+        collector.until(count / 4, timeout()).await;
+        self.stop().await;
+        self.start_again().await;
+        self.finish(&collector, name, count).await
+    }
+
+    /// The destination refuses `count` queued messages, each with a topic of its own, and accepts the
+    /// deferred ones after a restart. The others are dead letters.
+    async fn refuse(&mut self, count: u64, length: usize) -> MessageCollector {
+        self.queue(count, |n| unique(n, length)).await;
+        let collector = self.destination_refuses().await;
+        let is_refused =
+            |[queued, deferred, dead]: [u64; 3]| (queued, deferred + dead) == (0, count);
+        let [_, deferred, dead] = self.until("all are refused", is_refused).await;
+        assert!(deferred > 0 && dead > 0, "{deferred} and {dead}");
+        self.stop().await;
+        self.destination.reload(ALLOWED).await;
+        self.start_again().await;
+        // The restart has room for all deferred messages, so it makes no further dead letters.
+        self.until("they are sent", |stored| stored == [0, 0, dead])
+            .await;
+        collector.until(deferred, timeout()).await;
+        collector
+    }
+
+    /// Checks that all messages have arrived, and that the memory was within the budget.
+    async fn finish(self, collector: &MessageCollector, name: &str, count: u64) -> ArrivalCounts {
+        collector.until(count, timeout()).await;
+        self.until("nothing is left", |stored| stored == [0; 3])
+            .await;
+        let tally = collector.tally();
+        assert_eq!((tally.missing(count).len(), tally.damaged()), (0, 0));
+        self.report(name, count);
+        tally
+    }
+
+    fn report(&self, name: &str, count: u64) {
+        let mut peak = self.peak.lock().unwrap();
+        peak.measure().unwrap();
+        let (resident, anonymous) = (peak.resident >> 10, peak.anonymous >> 10);
+        #[expect(clippy::print_stderr, reason = "the figures for the book")]
+        {
+            eprintln!("{name}: {count} messages, RSS {resident} MiB, RssAnon {anonymous} MiB");
+        }
+        assert!(anonymous <= sized(64, 128), "{anonymous} MiB");
+        let is_optimised = std::env::var_os("BRIDGE_PROGRAM").is_some();
+        assert!(
+            !is_optimised || resident < sized(64, 128) + 32,
+            "{resident} MiB"
+        );
+    }
+}
+
+#[tokio::test]
+#[ignore = "long suite: it measures memory"]
+async fn an_idle_bridge_returns_the_memory_of_a_backlog() {
+    let mut gateway = Gateway::start(GatewayOptions::default()).await;
+    let pid = gateway.bridge.pid();
+    let in_use = || {
+        let mut now = PeakMemory {
+            pid,
+            ..PeakMemory::default()
+        };
+        now.measure().unwrap();
+        now.anonymous
+    };
+    let before = in_use();
+    gateway.queue(400, |n| numbered("t/0", n, MIB / 4)).await;
+    let collector = gateway.destination_returns().await;
+    collector.until(400, timeout()).await;
+    let burst = gateway.peak.lock().unwrap().anonymous - before;
+    wait_for("less than a third remains", timeout(), async || {
+        (in_use().saturating_sub(before) < burst / 3).then_some(())
+    })
+    .await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: it watches an idle bridge for some seconds"]
+async fn an_idle_bridge_keeps_the_threads_that_watch_its_files_and_its_disk() {
+    let gateway = Gateway::start(GatewayOptions::default()).await;
+    let folder = format!("/proc/{}/task", gateway.bridge.pid().unwrap());
+    let watchers = || -> Vec<_> {
+        let threads = std::fs::read_dir(&folder).unwrap().flatten();
+        let names = threads.map(|thread| thread.path().join("comm"));
+        names
+            .filter(|path| {
+                std::fs::read_to_string(path)
+                    .is_ok_and(|it| matches!(it.trim(), "poll" | "read-file"))
+            })
+            .collect()
+    };
+    // Each of them works once a second.
+    wait_for(
+        "both threads last for three seconds",
+        timeout(),
+        async || {
+            let before = watchers();
+            tokio::time::sleep(Duration::from_secs(3)).await;
+            (before.len() == 2 && watchers() == before).then_some(())
+        },
+    )
+    .await;
+}
+
+/// A message with a topic of its own, which has at least `length` bytes.
+fn unique(number: u64, length: usize) -> RawPublish {
+    RawPublish {
+        topic: format!("t/0/{number:0length$}"),
+        ..numbered("t", number, 32)
+    }
+}
+
+async fn large_messages(database: Option<&Postgres>, name: &str) {
+    let count = sized(96, 600);
+    let gateway = Gateway::start(GatewayOptions {
+        database,
+        ..GatewayOptions::default()
+    })
+    .await;
+    gateway.queue(count, |n| numbered("t/0", n, MIB)).await;
+    assert_eq!(gateway.drain(name, count).await.out_of_order(), 0);
+}
+
+#[tokio::test]
+#[ignore = "long suite: it measures memory"]
+async fn a_queue_of_large_messages_is_sent_within_the_budget() {
+    large_messages(None, "1 MiB").await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: it measures memory"]
+async fn a_queue_of_large_messages_in_postgresql_is_sent_within_the_budget() {
+    large_messages(Some(&Postgres::start().await), "1 MiB, PostgreSQL").await;
+}
+
+async fn many_routes(routes: u64, each: u64, size: usize) {
+    let more_routes = routes - 1;
+    let gateway = Gateway::start(GatewayOptions {
+        more_routes,
+        ..GatewayOptions::default()
+    })
+    .await;
+    let message = |n| numbered(&format!("t/{}", n % routes), n, size);
+    gateway.queue(routes * each, message).await;
+    gateway
+        .drain(&format!("{routes} routes, {size} B"), routes * each)
+        .await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: it measures memory"]
+async fn many_routes_in_an_outage_share_the_budget() {
+    many_routes(100, sized(50, 250), 16_000).await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: it measures memory"]
+async fn i34_routes_whose_messages_are_larger_than_their_shares_take_turns() {
+    many_routes(sized(40, 100), 2, 2 * MIB).await;
+}
+
+async fn deferred_topics(name: &str, count: u64, length: usize) {
+    let mut gateway = Gateway::start(GatewayOptions {
+        // A redrive fills only half of the queue.
+        binding: "queue: { max_entries: 2000000 }",
+        ..GatewayOptions::default()
+    })
+    .await;
+    let collector = gateway.refuse(count, length).await;
+    let deferred = collector.distinct();
+    gateway.stop().await;
+    let config = gateway.installation.config_path();
+    let redrive = "dead-letters redrive --offline --all --yes --config";
+    said(
+        &gateway.installation,
+        &format!("{redrive} {}", config.display()),
+    )
+    .await;
+    gateway.start_again().await;
+    gateway
+        .finish(
+            &collector,
+            &format!("{name}, {deferred} of them deferred"),
+            count,
+        )
+        .await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: it measures memory"]
+async fn refused_topics_beyond_the_budget_become_dead_letters_and_none_is_lost() {
+    deferred_topics("refused topics", sized(6_000, 1_000_000), 8).await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: it measures memory"]
+async fn topics_that_a_larger_budget_has_deferred_are_sent_within_a_small_one() {
+    let (count, budget, large) = (sized(9_000, 1_000_000), sized(64, 128), 32 << 10);
+    let mut gateway = Gateway::start(GatewayOptions {
+        binding: "deferred: { window: 2h, retry_interval: 1h }",
+        ..GatewayOptions::default()
+    })
+    .await;
+    gateway.queue(count, |n| unique(n, 8)).await;
+    gateway.change_budget(budget, large);
+    let collector = gateway.destination_refuses().await;
+    gateway
+        .until("all are deferred", |stored| stored == [0, count, 0])
+        .await;
+    gateway.stop().await;
+    gateway.change_budget(large, budget);
+    gateway.destination.reload(ALLOWED).await;
+    gateway.start_again().await;
+    gateway
+        .finish(&collector, "deferred topics at a restart", count)
+        .await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: it measures memory"]
+async fn i34_large_dead_letters_of_many_routes_are_listed_within_the_budget() {
+    let routes = sized(80, 300);
+    let admin = bridge_testkit::PortLease::take();
+    let gateway = Gateway::start(GatewayOptions {
+        more_routes: routes - 1,
+        binding: "queue: { max_age: 1s }, on_expired: dead_letter",
+        admin_port: Some(admin.port()),
+        ..GatewayOptions::default()
+    })
+    .await;
+    let messages = (0..routes).map(|n| numbered(&format!("t/{n}"), n, MIB));
+    publish(gateway.source.port(), messages).await;
+    gateway
+        .until("all have expired", |stored| stored == [0, 0, routes])
+        .await;
+    let config = gateway.installation.config_path();
+    let list = format!("dead-letters list --config {}", config.display());
+    let listed = said(&gateway.installation, &list).await;
+    assert!(listed.contains(&format!("t/{}", routes - 1)), "{listed}");
+    gateway.report("a list of dead letters", routes);
+}
+
+#[tokio::test]
+#[ignore = "long suite: it measures memory"]
+async fn i34_messages_of_qos_0_and_2_stay_within_the_budget() {
+    let count = sized(400, 3_000);
+    for qos in [0, 2] {
+        let gateway = Gateway::start(GatewayOptions::default()).await;
+        let message = |n| RawPublish {
+            qos,
+            ..numbered("t/0", n, 200_000)
+        };
+        gateway.queue(count, message).await;
+        gateway.report(&format!("QoS {qos}, 200 kB"), count);
+    }
+}
+
+#[tokio::test]
+#[ignore = "long suite: it measures memory"]
+async fn refused_topics_in_postgresql_stay_within_the_budget() {
+    let (database, count) = (Postgres::start().await, sized(400, 200_000));
+    let mut gateway = Gateway::start(GatewayOptions {
+        database: Some(&database),
+        ..GatewayOptions::default()
+    })
+    .await;
+    let length = usize::try_from(sized(30_000, 8)).unwrap();
+    gateway.refuse(count, length).await;
+    gateway.report("refused topics, PostgreSQL", count);
+}
+
+#[tokio::test]
+#[ignore = "long suite: it measures memory"]
+async fn i34_long_topics_count_with_their_length() {
+    deferred_topics("refused topics of 30 kB", sized(900, 5_000), 30_000).await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: it measures memory"]
+async fn i34_the_retained_topics_of_a_shared_queue_stay_within_the_budget() {
+    let (count, database) = (sized(1_300, 200_000), Postgres::start().await);
+    let length = usize::try_from(sized(30_000, 1_000)).unwrap();
+    let database = Some(&database);
+    let gateway = Gateway::start(GatewayOptions {
+        database,
+        ..GatewayOptions::default()
+    })
+    .await;
+    gateway.queue(count, |n| unique(n, length).retained()).await;
+    gateway.drain("retained topics, PostgreSQL", count).await;
+}
+
+/// A message with 100 kB of empty user properties.
+fn with_empty_properties(number: u64) -> RawPublish {
+    let empty = || RawProperty::user("", "");
+    (0..20_000).fold(numbered("t/0", number, 32), |message, _| {
+        message.with(empty())
+    })
+}
+
+#[tokio::test]
+#[ignore = "long suite: it measures memory"]
+async fn empty_user_properties_take_no_more_memory_than_they_count() {
+    let count = sized(80, 500);
+    let gateway = Gateway::start(GatewayOptions::default()).await;
+    gateway.queue(count, with_empty_properties).await;
+    gateway.drain("empty properties", count).await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: it measures memory"]
+async fn max_bytes_counts_empty_user_properties() {
+    let binding = "queue: { max_bytes: 1 MiB }";
+    let mut gateway = Gateway::start(GatewayOptions {
+        binding,
+        ..GatewayOptions::default()
+    })
+    .await;
+    publish(gateway.source.port(), (0..20).map(with_empty_properties)).await;
+    // Each takes 160 kB in the journal. After a restart, the sizes come from its records.
+    for _ in 0..2 {
+        wait_for("the queue is full", timeout(), async || {
+            gateway.bridge.stderr().contains("queue_full").then_some(())
+        })
+        .await;
+        gateway
+            .until("six are queued", |[queued, ..]| queued == 6)
+            .await;
+        let bytes = gateway
+            .bridge
+            .metrics()
+            .await
+            .whole("bridge_queue_bytes", &[]);
+        assert!((960_000..1 << 20).contains(&bytes.unwrap()), "{bytes:?}");
+        gateway.bridge.kill().await;
+        gateway.start_again().await;
+    }
+    let collector = gateway.destination_returns().await;
+    gateway.finish(&collector, "max_bytes", 20).await;
+}
+
+#[cfg(feature = "http")]
+#[tokio::test]
+#[ignore = "long suite: it measures memory"]
+async fn i34_many_large_request_bodies_at_once_wait_for_memory() {
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    use tokio::net::TcpStream;
+
+    let (count, port) = (sized(100, 400), bridge_testkit::PortLease::take());
+    let http_port = Some(port.port());
+    let gateway = Gateway::start(GatewayOptions {
+        http_port,
+        ..GatewayOptions::default()
+    })
+    .await;
+    let listens = async || TcpStream::connect(("127.0.0.1", port.port())).await.ok();
+    wait_for("the source listens", timeout(), listens).await;
+    let mut requests = tokio::task::JoinSet::new();
+    for number in 0..count {
+        let (port, message) = (port.port(), numbered("t/0", number, MIB));
+        requests.spawn(async move {
+            let head = format!("POST /t/0/x HTTP/1.1\r\nhost: h\r\ncontent-length: {MIB}\r\n\r\n");
+            let mut stream = TcpStream::connect(("127.0.0.1", port)).await?;
+            stream.write_all(head.as_bytes()).await?;
+            stream.write_all(&message.payload).await?;
+            let mut status = [0; 12];
+            stream.read_exact(&mut status).await.map(|_| status)
+        });
+    }
+    for response in requests.join_all().await {
+        assert_eq!(&response.unwrap(), b"HTTP/1.1 202");
+    }
+    gateway.drain("request bodies", count).await;
+}
+
+#[tokio::test]
+async fn i34_check_says_how_many_messages_the_memory_lets_wait() {
+    let config = || bridge_testkit::TestConfig::between("mqtt://a", "mqtt://b");
+    for (memory, is_limit) in [("64 MiB", true), ("1 GiB", false)] {
+        let limits = format!("limits: {{ memory: {memory} }}");
+        let installation = Installation::new(&config().top(limits));
+        let check = format!("check {}", installation.config_path().display());
+        let answer = said(&installation, &check).await;
+        assert_eq!(
+            answer.contains("lets 516096 messages wait"),
+            is_limit,
+            "{answer}"
+        );
+    }
+}

@@ -1,0 +1,406 @@
+//! Windows and alarms in the running program: across restarts, outages and edits.
+
+mod exact_results;
+
+use std::sync::LazyLock;
+use std::time::{Duration, Instant, UNIX_EPOCH};
+
+use bridge_testkit::{Installation, Mosquitto, Proxy, RawClient, RawPublish, TestConfig, wait_for};
+use serde_json::{Value, json};
+
+use crate::archive::{assert_says, command, output};
+use crate::fixture::{BRIDGE, Line, TIMEOUT, publish, subscriber, until};
+
+const AVERAGES: &str = "steps: [time: .t, aggregate: { every: 1m, value: .v, idle: 1h }, transform: '{n: .count, mean}']";
+
+/// A full minute, about an hour ago, in seconds since 1970.
+static FIRST: LazyLock<u64> =
+    LazyLock::new(|| UNIX_EPOCH.elapsed().unwrap().as_secs() / 60 * 60 - 3_600);
+
+fn reading(seconds: u64, value: u64) -> RawPublish {
+    RawPublish::new(
+        "t/a",
+        json!({ "t": *FIRST + seconds, "v": value }).to_string(),
+    )
+}
+
+async fn next(receiver: &mut RawClient) -> Value {
+    serde_json::from_slice(&receiver.recv(TIMEOUT).await.unwrap().payload).unwrap()
+}
+
+/// The next change of an alarm.
+async fn change(receiver: &mut RawClient) -> String {
+    let result = next(receiver).await;
+    ["key", "cause", "state"]
+        .map(|name| result[name].as_str().unwrap())
+        .join(" ")
+}
+
+async fn until_merged(line: &Line, count: u64) {
+    wait_for("the readings are merged", TIMEOUT, async || {
+        let metrics = line.bridge.metrics().await;
+        let is_settled = metrics.whole("bridge_source_unsettled_bytes", &[]) == Some(0);
+        (metrics.whole("bridge_step_merged_total", &[]) == Some(count) && is_settled).then_some(())
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn i07_a_full_queue_and_a_stop_lose_neither_a_result_nor_a_reading_of_qos_0() {
+    let mut line =
+        Line::start(|config| config.route(AVERAGES).binding("queue: { max_entries: 1 }")).await;
+    let mut receiver = line.subscriber().await;
+    output(&line.installation, "bindings pause all/out").await;
+    let mut device = RawClient::connect(line.source.port(), "device")
+        .await
+        .unwrap();
+    for (seconds, value) in [(0, 1), (60, 2), (120, 3), (180, 4), (181, 6)] {
+        device
+            .publish(reading(seconds, value).qos(0))
+            .await
+            .unwrap();
+    }
+    wait_for("the readings are merged", TIMEOUT, async || {
+        (line
+            .bridge
+            .metrics()
+            .await
+            .whole("bridge_step_merged_total", &[])
+            == Some(5))
+        .then_some(())
+    })
+    .await;
+    line.bridge.sigterm();
+    assert!(line.bridge.wait().await.success());
+
+    let _bridge = line.installation.bridge(BRIDGE).start().await;
+    output(&line.installation, "bindings resume all/out").await;
+    line.publish([reading(240, 0)]).await;
+    for (count, mean) in [(1, 1), (1, 2), (1, 3), (2, 5)] {
+        assert_eq!(
+            next(&mut receiver).await,
+            json!({ "n": count, "mean": mean })
+        );
+    }
+}
+
+#[tokio::test]
+#[ignore = "long suite: it waits several times for a timer of 3 s"]
+async fn only_a_source_that_is_held_up_stops_the_timers() {
+    let line = Line::start(|config| {
+        config
+            .topics(&["t/#"])
+            .route("steps: [alarm: { silent_after: 3s }]")
+    })
+    .await;
+    let held = "routes:\n  held: { from: { session: plant, topics: [h] }, bindings: { out: { session: cloud, queue: { max_entries: 1 } } } }\n";
+    let place = &line.installation;
+    place.edit(|text| text.replace("routes:\n", held));
+    output(place, "reload").await;
+    output(place, "bindings pause held/out").await;
+    let mut receiver = line.subscriber().await;
+    let held = |count| vec![RawPublish::new("h", "1"); count];
+    line.publish(held(3).into_iter().chain([reading(0, 1)]))
+        .await;
+    assert_eq!(change(&mut receiver).await, "t/a silence raised");
+
+    line.publish([reading(1, 1)].into_iter().chain(held(20)))
+        .await;
+    assert_eq!(change(&mut receiver).await, "t/a silence cleared");
+    assert!(
+        receiver.recv(Duration::from_secs(5)).await.is_err(),
+        "the window may be full"
+    );
+}
+
+#[tokio::test]
+async fn i07_a_kill_causes_no_second_alarm_and_no_false_all_clear() {
+    let mut line = Line::start(|config| config.route("steps: [alarm: { raise: .v > 80 }]")).await;
+    let mut receiver = line.subscriber().await;
+    line.publish([reading(0, 20).retained(), reading(1, 90)])
+        .await;
+    assert_eq!(change(&mut receiver).await, "t/a condition raised");
+    wait_for("the state is written", TIMEOUT, async || {
+        (line
+            .bridge
+            .metrics()
+            .await
+            .whole("bridge_source_unsettled_bytes", &[])
+            == Some(0))
+        .then_some(())
+    })
+    .await;
+    line.bridge.kill().await;
+    line.publish([
+        reading(2, 91),
+        RawPublish::new("t/b", r#"{"v": 99}"#),
+        reading(3, 20),
+    ])
+    .await;
+    let _bridge = line.installation.bridge(BRIDGE).start().await;
+    let mut changes = vec![change(&mut receiver).await];
+    // The kill may have come before the journal knew of the delivery.
+    changes.retain(|it| it != "t/a condition raised");
+    while changes.len() < 2 {
+        changes.push(change(&mut receiver).await);
+    }
+    assert_eq!(changes, ["t/b condition raised", "t/a condition cleared"]);
+}
+
+#[tokio::test]
+#[ignore = "long suite: it waits several times for a timer of 3 s"]
+async fn an_outage_of_the_source_is_no_silence_even_if_the_connection_looks_alive() {
+    const SILENT_AFTER: Duration = Duration::from_secs(3);
+    let (source, destination) = tokio::join!(Mosquitto::start(), Mosquitto::start());
+    let mut proxy = Proxy::start(source.port()).await;
+    let config = TestConfig::between(proxy.url(), destination.url())
+        .route("steps: [alarm: { silent_after: 3s }]");
+    let installation = Installation::new(&config);
+    let bridge = installation.bridge(BRIDGE).start().await;
+    let mut receiver = subscriber(destination.port()).await;
+    let is_quiet =
+        async |receiver: &mut RawClient| receiver.recv(SILENT_AFTER * 3 / 2).await.is_err();
+    publish(source.port(), [reading(0, 1)]).await;
+    wait_for("the reading", TIMEOUT, async || {
+        (bridge
+            .metrics()
+            .await
+            .whole("bridge_step_dropped_total", &[])
+            == Some(1))
+        .then_some(())
+    })
+    .await;
+
+    proxy.stall();
+    assert!(is_quiet(&mut receiver).await, "the line is dead");
+    proxy.refuse().await;
+    proxy.cut(bridge_testkit::CutMode::Reset);
+    proxy.resume();
+    assert!(is_quiet(&mut receiver).await, "there is no connection");
+    proxy.accept().await;
+
+    let returned = Instant::now();
+    assert_eq!(change(&mut receiver).await, "t/a silence raised");
+    assert!(
+        returned.elapsed() >= SILENT_AFTER / 2,
+        "the time of the outage does not count"
+    );
+    publish(source.port(), [reading(1, 1)]).await;
+    assert_eq!(change(&mut receiver).await, "t/a silence cleared");
+}
+
+#[tokio::test]
+async fn the_result_of_a_timer_does_not_count_as_a_received_message() {
+    let line = Line::start(|config| config.route("steps: [alarm: { silent_after: 1s }]")).await;
+    let mut receiver = line.subscriber().await;
+    line.publish([reading(0, 1)]).await;
+    let alarm = next(&mut receiver).await;
+    let status = command(&line.installation, &["status", "--json"]).await;
+    let status: Value = serde_json::from_str(&status.out).unwrap();
+    let [latest, raised] = [&status["routes"][0]["last_received"], &alarm["time"]]
+        .map(|time| time.as_str().unwrap().parse::<jiff::Timestamp>().unwrap());
+    assert!(latest < raised, "{latest} is not before {raised}");
+}
+
+#[tokio::test]
+async fn i21_a_redriven_reading_that_would_raise_an_alarm_stays_a_dead_letter() {
+    let steps = "steps: [alarm: { raise: '(.wrong | tonumber) > 80' }]";
+    let line = Line::start(|config| config.route(steps)).await;
+    line.publish([reading(0, 20), reading(1, 99)]).await;
+    until(&line.bridge, "both have failed", |it| it.dead_letters == 2).await;
+    let place = &line.installation;
+    place.edit(|text| text.replace(".wrong", ".v"));
+    output(place, "reload").await;
+    output(place, "dead-letters redrive --all --yes").await;
+    until(&line.bridge, "the hot one is given up again", |it| {
+        it.dead_letters == 1 && it.is_drained()
+    })
+    .await;
+    assert_says(
+        &output(place, "dead-letters list --json").await,
+        &["cannot change an alarm"],
+    );
+}
+
+#[tokio::test]
+async fn i21_a_result_on_which_a_step_fails_is_the_dead_letter_and_its_redrive_counts_nothing_twice()
+ {
+    let line =
+        Line::start(|config| config.route(AVERAGES.replace("mean}", "mean: (.mean | keys)}")))
+            .await;
+    let mut receiver = line.subscriber().await;
+    line.publish([
+        reading(0, 10),
+        reading(30, 20),
+        reading(180, 7),
+        reading(59, 1),
+    ])
+    .await;
+    until(&line.bridge, "a result and a late reading", |ledger| {
+        ledger.dead_letters == 2
+    })
+    .await;
+    let place = &line.installation;
+    assert_says(
+        &output(place, "dead-letters list --json").await,
+        &["route.3.transform", "the reading is too late"],
+    );
+
+    // An export keeps which step has emitted a result.
+    let file = place.config_path().with_file_name("letters.jsonl");
+    output(
+        place,
+        &format!("dead-letters export --output {}", file.display()),
+    )
+    .await;
+    output(place, "delete --state dead_letter --keep-archive --yes").await;
+    output(place, &format!("dead-letters import {}", file.display())).await;
+
+    place.edit(|text| {
+        text.replace("(.mean | keys)", ".mean")
+            .replace("steps: [", "steps: [filter: 'true', ")
+    });
+    output(place, "reload").await;
+    output(place, "dead-letters redrive --all --yes").await;
+    assert_eq!(next(&mut receiver).await, json!({ "n": 2, "mean": 15 }));
+    until(&line.bridge, "the late one is given up again", |it| {
+        it.dead_letters == 1 && it.is_drained()
+    })
+    .await;
+    assert_says(
+        &output(place, "dead-letters list --json").await,
+        &["a redriven reading"],
+    );
+    line.publish([reading(240, 0)]).await;
+    assert_eq!(
+        next(&mut receiver).await,
+        json!({ "n": 1, "mean": 7 }),
+        "the window has outlasted the edit"
+    );
+}
+
+#[tokio::test]
+async fn i33_an_open_window_outlasts_a_rename_and_is_a_condition_when_its_step_is_gone() {
+    let mut line = Line::start(|config| config.route(AVERAGES).binding("id: all/out")).await;
+    let mut receiver = line.subscriber().await;
+    line.publish([reading(0, 10)]).await;
+    until_merged(&line, 1).await;
+    line.installation
+        .edit(|text| text.replace("  all:\n", "  renamed:\n"));
+    output(&line.installation, "reload").await;
+    assert!(!output(&line.installation, "status").await.contains("steps"));
+
+    line.installation
+        .edit(|text| text.replace("steps: [", "x-steps: ["));
+    assert_says(
+        &command(&line.installation, &["reload"]).await.all(),
+        &["would lose its state", "removed: [all/steps]"],
+    );
+    line.bridge.kill().await;
+    let _bridge = line.installation.bridge(BRIDGE).start().await;
+    assert_says(
+        &command(&line.installation, &["status"]).await.all(),
+        &["all/steps has the state of steps"],
+    );
+    let moved = command(
+        &line.installation,
+        &[
+            "queue",
+            "reassign",
+            "all/steps",
+            "--to",
+            "renamed/out",
+            "--yes",
+        ],
+    )
+    .await;
+    assert_says(&moved.all(), &["the state of steps"]);
+
+    // A restart with another durable step deletes nothing either.
+    line.installation.edit(|text| {
+        text.replace(
+            "    x-steps: [",
+            "    steps: [alarm: { raise: 'false' }]\n    x-steps: [",
+        )
+    });
+    output(&line.installation, "reload").await;
+    wait_for("the condition", TIMEOUT, async || {
+        command(&line.installation, &["status"])
+            .await
+            .all()
+            .contains("claims a part of its state")
+            .then_some(())
+    })
+    .await;
+
+    line.installation.edit(|text| {
+        text.replace(
+            "    steps: [alarm: { raise: 'false' }]\n    x-steps: [",
+            "    steps: [",
+        )
+    });
+    output(&line.installation, "reload --force").await;
+    line.publish([reading(1, 20), reading(60, 0)]).await;
+    assert_eq!(next(&mut receiver).await, json!({ "n": 2, "mean": 15 }));
+}
+
+#[tokio::test]
+async fn a_changed_file_is_tried_on_the_archive_and_a_resend_leaves_the_live_window_alone() {
+    let line = Line::start(|config| config.route(AVERAGES).top("archive: { keep: 1h }")).await;
+    let mut receiver = line.subscriber().await;
+    line.publish([reading(0, 10), reading(30, 20), reading(60, 7)])
+        .await;
+    let first = json!({ "n": 2, "mean": 15 });
+    assert_eq!(next(&mut receiver).await, first);
+    let place = &line.installation;
+    let copy = place.config_path().with_file_name("changed.yaml");
+    let text = std::fs::read_to_string(place.config_path()).unwrap();
+    std::fs::write(&copy, text.replace("mean}", "max}")).unwrap();
+
+    assert_says(
+        &output(place, "explain --since 1h").await,
+        &["tried 3 messages", "all/out: 1 sent, 0 dead letters"],
+    );
+    let said = command(
+        place,
+        &[
+            "explain",
+            "--since",
+            "1h",
+            "--changed",
+            copy.to_str().unwrap(),
+        ],
+    )
+    .await;
+    assert_says(
+        &said.all(),
+        &[
+            "2 differences",
+            r#"before: t/a  {"n":2,"mean":15}"#,
+            r#"after:  t/a  {"n":2,"max":20}"#,
+            r#"{"n":1,"max":7}"#,
+        ],
+    );
+    assert_eq!(said.code, 1);
+
+    output(place, "resend --since 1h --binding all/out --yes").await;
+    assert_eq!(next(&mut receiver).await, first);
+    line.publish([reading(120, 0)]).await;
+    assert_eq!(next(&mut receiver).await, json!({ "n": 1, "mean": 7 }));
+}
+
+#[tokio::test]
+async fn a_tap_shows_a_message_before_and_after_its_steps() {
+    let line = Line::start(|config| config.route("steps: [transform: '{twice: (2 * .v)}']")).await;
+    let tap = output(&line.installation, "tap --payload --count 3");
+    let traffic = async {
+        loop {
+            line.publish([reading(0, 21)]).await;
+            tokio::time::sleep(Duration::from_millis(200)).await;
+        }
+    };
+    tokio::select! {
+        shown = tap => assert_says(&shown, &["before_steps", r#""v":21}"#, "delivered", r#"{"twice":42}"#]),
+        () = traffic => {}
+    }
+}
