@@ -1,12 +1,5 @@
 //! Commands that ask a running bridge.
 
-mod audit;
-mod find;
-mod messages;
-mod reconnect;
-pub(crate) mod site;
-mod transfer;
-
 use std::process::Stdio;
 
 use bridge_testkit::{CertificateAuthority, PortLease, RawClient, wait_for};

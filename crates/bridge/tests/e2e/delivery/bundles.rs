@@ -13,7 +13,9 @@ use bridge_testkit::{
 };
 
 use crate::admin::site::{TOKEN, ask};
-use crate::fixture::{BRIDGE, Line, TIMEOUT, publish, subscriber, until, until_drained, until_live};
+use crate::fixture::{
+    BRIDGE, Line, TIMEOUT, publish, subscriber, until, until_drained, until_live,
+};
 
 const BATCH: &str = "batch: { max_messages: 100, linger: 100ms }";
 

@@ -17,8 +17,8 @@ use bridge_testkit::{
 };
 
 use self::views::{Views, command, conditions, with_admin};
-use crate::replicas::leave::Member;
 use crate::fixture::{BRIDGE, Line, TIMEOUT, publish, until_live, until_queued};
+use crate::replicas::leave::Member;
 
 fn rules() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../config/prometheus/rules.yaml")

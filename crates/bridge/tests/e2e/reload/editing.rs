@@ -14,8 +14,8 @@ use serde_json::Value;
 use super::logins::{BridgePort, Logins};
 use super::traffic::{Recipient, Traffic};
 use crate::admin::site::{Said, TOKEN, ask};
-use crate::retained::values::values;
 use crate::fixture::BRIDGE;
+use crate::retained::values::values;
 
 /// Longer than elsewhere: with a shared queue, `session_left_behind` alone takes 20 seconds.
 const TIMEOUT: Duration = Duration::from_secs(60);

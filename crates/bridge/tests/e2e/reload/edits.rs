@@ -6,8 +6,8 @@ use std::ops::Range;
 
 use bridge_testkit::Postgres;
 
-use super::logins::Logins;
 use super::editing::{By, File, Plant, Replica};
+use super::logins::Logins;
 use super::traffic::Traffic;
 
 /// How many numbers each phase of a test publishes.

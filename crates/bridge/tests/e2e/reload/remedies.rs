@@ -11,8 +11,8 @@ use bridge_testkit::{
     Behaviour, ClientOptions, PublishReply, RawPublish, ScriptedBroker, wait_for, wait_until,
 };
 
-use super::logins::{Logins, QUOTA_EXCEEDED};
 use super::editing::{By, File, Plant, Replica};
+use super::logins::{Logins, QUOTA_EXCEEDED};
 use super::sources::{MOVE, MOVED, check};
 use super::traffic::ALLOW_ALL;
 use crate::admin::site::run;

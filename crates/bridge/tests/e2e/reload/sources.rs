@@ -9,8 +9,8 @@ use bridge_testkit::{
     wait_until,
 };
 
-use super::logins::Logins;
 use super::editing::{By, File, Plant, Replica};
+use super::logins::Logins;
 use super::traffic::Traffic;
 use crate::fixture::{BRIDGE, TIMEOUT, publish};
 

@@ -80,9 +80,11 @@ async fn after_a_restart_old_values_of_aedes_do_not_replace_newer_ones_at_the_ot
     retain(cloud.port(), "v", 1, "new").await;
     rig.start_again().await;
     publish(plant.port(), [RawPublish::new("v/last", "x").retained()]).await;
-    bridge_testkit::wait_for("the last one arrives", crate::fixture::TIMEOUT, async || {
-        values(cloud.port()).await.remove("v/last")
-    })
+    bridge_testkit::wait_for(
+        "the last one arrives",
+        crate::fixture::TIMEOUT,
+        async || values(cloud.port()).await.remove("v/last"),
+    )
     .await;
     assert_eq!(values(cloud.port()).await["v/0"], "new");
 }
