@@ -4,12 +4,9 @@
 mod compose;
 mod examples;
 mod release;
+#[cfg(feature = "kubernetes")]
 mod upgrades;
 
-mod compose;
-mod examples;
-mod release;
-#[cfg(feature = "kubernetes")]
 use std::time::Duration;
 
 /// Containers start slowly on a busy machine, and a lease lasts 15 s.

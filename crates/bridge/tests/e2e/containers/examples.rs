@@ -19,9 +19,9 @@ use super::release::{Release, kill, until_ready, waiting};
 use crate::fixture::{BRIDGE, publish};
 
 const EXCLUSIVE_PAIR: &str =
-    include_str!("../../../../../config/helm/bridge/examples/exclusive-pair.yaml");
+    include_str!("../../../../../config/helm/mqtt-bridge/examples/exclusive-pair.yaml");
 const SHARE_GROUP: &str =
-    include_str!("../../../../../config/helm/bridge/examples/share-group.yaml");
+    include_str!("../../../../../config/helm/mqtt-bridge/examples/share-group.yaml");
 /// One more route for the end of an example.
 const SUMS: &str = "    sums:
       from: { session: plant, topics: [meter] }

@@ -72,7 +72,7 @@ impl Release {
         let file = NamedTempFile::new().unwrap();
         fs::write(&file, format!("{values}{TRUST}")).unwrap();
         try_shell(&format!(
-            "helm upgrade --install bridge config/helm/bridge --wait --timeout 2m \
+            "helm upgrade --install bridge config/helm/mqtt-bridge --wait --timeout 2m \
                  --values {} --set replicas={}",
             file.path().display(),
             self.replicas

@@ -18,9 +18,9 @@ serviceAccount: { annotations: { example.com/role: uploader } }
 podSecurityContext: { runAsUser: 1234, fsGroup: 5678 }
 config: |
   bridge: { id: plant-7 }
-  data_dir: /var/lib/bridge
+  data_dir: /var/lib/mqtt-bridge
   monitor: { listen: "0.0.0.0:9090" }
-  admin: { listen: "127.0.0.1:8080", token_file: /run/secrets/bridge/admin-token }
+  admin: { listen: "127.0.0.1:8080", token_file: /run/secrets/mqtt-bridge/admin-token }
   lease: { store: kubernetes }
   threads: 1
   sessions:

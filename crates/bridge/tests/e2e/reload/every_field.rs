@@ -236,7 +236,7 @@ async fn each_change_takes_effect_while_the_bridge_runs_or_is_said_to_need_a_res
     let folder = tempfile::tempdir().unwrap();
     let [admin, monitor] = [(); 2].map(|()| PortLease::take());
     let reference = REFERENCE
-        .replace("data_dir: /var/lib/bridge", "data_dir: data")
+        .replace("data_dir: /var/lib/mqtt-bridge", "data_dir: data")
         .replace("127.0.0.1:8080", &format!("127.0.0.1:{}", admin.port()))
         .replace("127.0.0.1:9090", &format!("127.0.0.1:{}", monitor.port()));
     let [file, old, new] =

@@ -1,12 +1,12 @@
 //! Exclusive pairs: two replicas with the same file. Only one at a time has the sessions (I18).
 
+#[cfg(feature = "kubernetes")]
 mod api_server;
 mod checker;
 mod pair;
 mod record;
 mod store;
 
-#[cfg(feature = "kubernetes")]
 use std::time::Duration;
 
 use bridge_core::{Clock as _, SystemClock};

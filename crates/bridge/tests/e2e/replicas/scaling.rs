@@ -43,7 +43,7 @@ impl Brokers {
         let (url, password) = (database.url(), database.password_file());
         let login = format!("'{url}', password_file: '{}'", password.display());
         (block.split("```").next().unwrap())
-            .replace("/var/lib/bridge", "data")
+            .replace("/var/lib/mqtt-bridge", "data")
             .replace("\"postgres://bridge@db.example.com/bridge\"", &login)
             .replace("mqtt://plant.example.com", &self.source.url())
             .replace("mqtt://cloud.example.com", &self.destination.url())

@@ -86,7 +86,7 @@ async fn a_redriven_value_is_retained_only_if_it_is_the_newest_also_after_a_rest
         match how {
             "running" => {}
             "killed" => {
-                crate::restart::until_acknowledged(&site.source, "plant", 5).await;
+                crate::delivery::restart::until_acknowledged(&site.source, "plant", 5).await;
                 let file = site.rig.installation.data_dir().join("retained");
                 let has_both = || std::fs::metadata(&file).is_ok_and(|it| it.len() >= 40);
                 bridge_testkit::wait_until("the times are written", TIMEOUT, has_both).await;
