@@ -11,19 +11,16 @@ use xtask::step::root;
 
 /// The fenced block after a line `<!-- copy of PATH -->` has the text of that file.
 const MARKER: &str = "<!-- copy of ";
-const DECISIONS: &str = "# Decisions
+/// Each decision record has a line that begins with this, and ends with a link into the book.
+const HISTORY: &str = "> History: this record is not kept up to date. The present design is in ";
+/// The links into the book begin with `../src/`, as in a record.
+const DECISIONS: &str = "# Decision records
 
-Each decision is a file in the folder `docs/adr` of the repository, and says why the bridge is built as it is.
-";
-const IN_FORCE: &str = "
-## In force
+The records in the folder `docs/adr` are history. Each says what we decided at one time, with the measurements and the alternatives, and is not kept up to date.
+To learn how the bridge works now, follow the link beside a record, or read [Inside the bridge](../src/internals.md).
 
-If a later decision has replaced a part of one, read both.
-";
-const SUPERSEDED: &str = "
-## Superseded
-
-These no longer describe the bridge. They stay because they have measurements and reasons that later decisions rely on.
+| record | the present design |
+|---|---|
 ";
 
 /// Each page as it should be.
@@ -60,35 +57,25 @@ fn split(part: &str) -> Option<(&str, &str, &str)> {
     fence.starts_with("```").then_some((path, fence, rest))
 }
 
-/// The list of the decisions, from the title and the line `Superseded …` of each. The built book does not
-/// have their files, so only the list beside it `has_links`.
+/// The list of the decision records, from the title and the line [`HISTORY`] of each. The built book
+/// does not have their files, so only the list beside it `has_links` to them.
 fn decisions(has_links: bool) -> Result<String> {
-    let header = "\n| decision | superseded |\n|---|---|\n";
-    let [mut in_force, mut replaced] = [IN_FORCE, SUPERSEDED].map(|it| format!("{it}{header}"));
+    let mut page = DECISIONS.to_owned();
     for path in markdown_files("docs/adr")? {
         let text = read(&path)?;
-        let line = |start| text.lines().find_map(|line| line.strip_prefix(start));
-        let title = line("# ").with_context(|| format!("{} has no title", path.display()))?;
-        let superseded = line("**Superseded ").and_then(|rest| rest.split("**").next());
-        let superseded = superseded.unwrap_or_default().trim_end_matches('.');
-        let table = if superseded.starts_with("by") {
-            &mut replaced
-        } else {
-            &mut in_force
+        let line = |start: &str| {
+            let line = text.lines().find_map(|line| line.strip_prefix(start));
+            line.with_context(|| format!("{} needs a line `{start}…`", path.display()))
         };
+        let (title, design) = (line("# ")?, line(HISTORY)?.trim_end_matches('.'));
         let file = path.file_name().unwrap_or_default().display();
         if has_links {
-            writeln!(table, "| [{title}](adr/{file}) | {superseded} |")?;
+            writeln!(page, "| [{title}](adr/{file}) | {design} |")?;
         } else {
-            writeln!(table, "| {title} | {superseded} |")?;
+            writeln!(page, "| {title} | {design} |")?;
         }
     }
-    let index = if has_links {
-        "[The book](src/SUMMARY.md) is in the folder `src`."
-    } else {
-        "`docs/README.md` has this list with links."
-    };
-    Ok(format!("{DECISIONS}{index}\n{in_force}{replaced}"))
+    Ok(page.replace("](../src/", if has_links { "](src/" } else { "](" }))
 }
 
 fn markdown_files(folder: &str) -> Result<Vec<PathBuf>> {
