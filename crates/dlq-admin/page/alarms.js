@@ -9,22 +9,36 @@ const SHOWN = 50;
 
 /** The section. It is hidden while no alarm is raised. */
 export function alarms() {
-  const [body, count] = [h('tbody', {}), h('span', { class: 'muted' })];
-  const root = h('div', { class: 'part', hidden: true }, h('div', { class: 'part-head' }, h('h2', {}, 'Raised alarms'), count),
-    table('Raised alarms', [['Key'], ...COLUMNS.map((title) => [title])], body));
-  const show = (bridge) => {
-    const rows = (bridge.alarms ?? []).slice(0, SHOWN).map((alarm, place) => ({ ...alarm, place }));
-    root.hidden = rows.length === 0;
-    say(count, rows.length < bridge.alarms_raised ? `the newest ${rows.length} of ${number(bridge.alarms_raised)}` : '');
-    keyed(body, rows, (alarm) => alarm.place, make, update);
-  };
-  return { root, show };
+	const [body, count] = [h('tbody', {}), h('span', { class: 'muted' })];
+	const root = h(
+		'div',
+		{ class: 'part', hidden: true },
+		h('div', { class: 'part-head' }, h('h2', {}, 'Raised alarms'), count),
+		table('Raised alarms', [['Key'], ...COLUMNS.map((title) => [title])], body),
+	);
+	const show = (bridge) => {
+		const rows = (bridge.alarms ?? []).slice(0, SHOWN).map((alarm, place) => ({ ...alarm, place }));
+		root.hidden = rows.length === 0;
+		say(
+			count,
+			rows.length < bridge.alarms_raised ? `the newest ${rows.length} of ${number(bridge.alarms_raised)}` : '',
+		);
+		keyed(body, rows, (alarm) => alarm.place, make, update);
+	};
+	return { root, show };
 }
 
 function make() {
-  return h('tr', {}, h('th', { scope: 'row' }), COLUMNS.map((label) => cell(label, '')));
+	return h(
+		'tr',
+		{},
+		h('th', { scope: 'row' }),
+		COLUMNS.map((label) => cell(label, '')),
+	);
 }
 
 function update(row, alarm) {
-  [visible(alarm.key), alarm.route, alarm.cause, alarm.since ? ago(alarm.since) : '–'].forEach((text, place) => say(row.children[place], text));
+	[visible(alarm.key), alarm.route, alarm.cause, alarm.since ? ago(alarm.since) : '–'].forEach((text, place) =>
+		say(row.children[place], text),
+	);
 }

@@ -17,108 +17,172 @@ const CAN_RECONNECT = ['source_down', 'destination_down'];
 
 /** `select(label, routes)` shows these routes in the list of routes. */
 export function conditions(select) {
-  const [sign, title, note] = [h('span', { class: 'sign', 'aria-hidden': 'true' }), h('h2', { id: 'health' }, 'Asking the bridge …'), h('p', {})];
-  const head = h('div', { class: 'health calm' }, sign, h('div', { role: 'status' }, title, note));
-  const list = h('ul', { class: 'conditions', 'aria-label': 'Conditions' });
-  const root = h('div', { class: 'card' }, head, list);
-  const limits = new Map();
-  let items = [];
-  let loaded = 0;
+	const [sign, title, note] = [
+		h('span', { class: 'sign', 'aria-hidden': 'true' }),
+		h('h2', { id: 'health' }, 'Asking the bridge …'),
+		h('p', {}),
+	];
+	const head = h('div', { class: 'health calm' }, sign, h('div', { role: 'status' }, title, note));
+	const list = h('ul', { class: 'conditions', 'aria-label': 'Conditions' });
+	const root = h('div', { class: 'card' }, head, list);
+	const limits = new Map();
+	let items = [];
+	let loaded = 0;
 
-  function headline(kind, text, more) {
-    head.className = `health ${kind}`;
-    say(title, text);
-    say(note, more);
-  }
+	function headline(kind, text, more) {
+		head.className = `health ${kind}`;
+		say(title, text);
+		say(note, more);
+	}
 
-  /** `asked` is the time at which the page has sent its request. */
-  function show(latest, bridge, asked) {
-    [items, loaded] = [latest, asked];
-    display();
-    if (Date.now() - loaded > FRESH) return outdated();
-    const trouble = items.filter(isTrouble);
-    const critical = trouble.filter((condition) => rank(condition) === 0).length;
-    const warnings = trouble.length - critical;
-    const counts = [critical > 0 && many(critical, 'critical condition'), warnings > 0 && many(warnings, 'warning')].filter(Boolean).join(', ');
-    const standby = bridge.role === 'standby' ? 'This replica is on standby: another replica holds the lease and connects the exclusive sessions.' : '';
-    if (trouble.length > 0) return headline(kindOf(trouble[0]), counts, standby);
-    headline('good', 'All is well.', standby || `${bridge.replica ? 'This replica' : 'The bridge'} reports no problem.`);
-  }
+	/** `asked` is the time at which the page has sent its request. */
+	function show(latest, bridge, asked) {
+		[items, loaded] = [latest, asked];
+		display();
+		if (Date.now() - loaded > FRESH) return outdated();
+		const trouble = items.filter(isTrouble);
+		const critical = trouble.filter((condition) => rank(condition) === 0).length;
+		const warnings = trouble.length - critical;
+		const counts = [critical > 0 && many(critical, 'critical condition'), warnings > 0 && many(warnings, 'warning')]
+			.filter(Boolean)
+			.join(', ');
+		const standby =
+			bridge.role === 'standby'
+				? 'This replica is on standby: another replica holds the lease and connects the exclusive sessions.'
+				: '';
+		if (trouble.length > 0) return headline(kindOf(trouble[0]), counts, standby);
+		headline(
+			'good',
+			'All is well.',
+			standby || `${bridge.replica ? 'This replica' : 'The bridge'} reports no problem.`,
+		);
+	}
 
-  function outdated() {
-    headline('calm', 'The state is unknown.', loaded === 0 ? 'The bridge has not answered yet.' : `This page shows the state of ${local(loaded)}.`);
-  }
+	function outdated() {
+		headline(
+			'calm',
+			'The state is unknown.',
+			loaded === 0 ? 'The bridge has not answered yet.' : `This page shows the state of ${local(loaded)}.`,
+		);
+	}
 
-  function display() {
-    // An entry keeps its element while its summary, its severity and its time change.
-    const alike = groups(items, (condition) => `${condition.type} ${condition.sessions}`);
-    const keys = new Map([...alike].flatMap(([key, some]) => some.map((condition, place) => [condition, `${key} ${place}`])));
-    const rows = [...groups(items, (condition) => `${condition.severity} ${condition.type}`)].flatMap(([group, all]) => {
-      const limit = limits.get(group) ?? OF_ONE_TYPE;
-      const shown = all.length > limit + 1 ? all.slice(0, limit) : all;
-      const entries = shown.map((condition) => ({ key: keys.get(condition), condition }));
-      return shown === all ? entries : [...entries, { key: group, group, type: all[0].type, left: all.length - limit }];
-    });
-    keyed(list, rows, (row) => row.key, (row) => (row.condition ? make(row.condition, rows.indexOf(row)) : makeMore(row.group)), (element, row) => {
-      if (row.condition) update(element, row.condition, select);
-      else say(element.firstChild, `${number(row.left)} more of the type “${words(row.type)}”`);
-    });
-  }
+	function display() {
+		// An entry keeps its element while its summary, its severity and its time change.
+		const alike = groups(items, (condition) => `${condition.type} ${condition.sessions}`);
+		const keys = new Map(
+			[...alike].flatMap(([key, some]) => some.map((condition, place) => [condition, `${key} ${place}`])),
+		);
+		const rows = [...groups(items, (condition) => `${condition.severity} ${condition.type}`)].flatMap(
+			([group, all]) => {
+				const limit = limits.get(group) ?? OF_ONE_TYPE;
+				const shown = all.length > limit + 1 ? all.slice(0, limit) : all;
+				const entries = shown.map((condition) => ({ key: keys.get(condition), condition }));
+				return shown === all
+					? entries
+					: [...entries, { key: group, group, type: all[0].type, left: all.length - limit }];
+			},
+		);
+		keyed(
+			list,
+			rows,
+			(row) => row.key,
+			(row) => (row.condition ? make(row.condition, rows.indexOf(row)) : makeMore(row.group)),
+			(element, row) => {
+				if (row.condition) update(element, row.condition, select);
+				else say(element.firstChild, `${number(row.left)} more of the type “${words(row.type)}”`);
+			},
+		);
+	}
 
-  function makeMore(group) {
-    return h('li', { class: 'more' }, h('button', { type: 'button', class: 'link', click: () => {
-      limits.set(group, (limits.get(group) ?? OF_ONE_TYPE) + MORE);
-      display();
-    } }));
-  }
+	function makeMore(group) {
+		return h(
+			'li',
+			{ class: 'more' },
+			h('button', {
+				type: 'button',
+				class: 'link',
+				click: () => {
+					limits.set(group, (limits.get(group) ?? OF_ONE_TYPE) + MORE);
+					display();
+				},
+			}),
+		);
+	}
 
-  // A request that hangs fails only after a long time, and a hidden page sends none.
-  const check = () => loaded > 0 && Date.now() - loaded > FRESH && outdated();
-  return { root, show, outdated, check };
+	// A request that hangs fails only after a long time, and a hidden page sends none.
+	const check = () => loaded > 0 && Date.now() - loaded > FRESH && outdated();
+	return { root, show, outdated, check };
 }
 
 function make(condition, place) {
-  const fact = (name, ...value) => h('div', { class: name.toLowerCase() }, h('dt', {}, name), h('dd', {}, value));
-  const reconnect = CAN_RECONNECT.includes(condition.type) && condition.sessions.length === 1 ? reconnectButton(condition.sessions[0]) : undefined;
-  const element = h('li', { 'data-type': condition.type },
-    h('details', { open: place === 0 || (rank(condition) === 0 && place < 3) },
-      h('summary', {}, h('span', { class: 'severity' }), h('span', {}, h('b', {}), ' ', h('time', {}))),
-      h('dl', {}, fact('Cause', h('span', {}), h('span', { class: 'muted' })), fact('Remedy', h('span', {}), ' ', h('span', { class: 'runbook' })))),
-    h('div', { class: 'condition-acts' },
-      h('button', { type: 'button', class: 'link affects' }),
-      condition.type === 'dead_letters' && h('a', { class: 'button small' }, 'Show dead letters'),
-      condition.type === 'queue_orphaned' && h('span', { class: 'unbound' }, unboundButtons(() => element.bindings)),
-      reconnect?.button),
-    reconnect?.said);
-  return element;
+	const fact = (name, ...value) => h('div', { class: name.toLowerCase() }, h('dt', {}, name), h('dd', {}, value));
+	const reconnect =
+		CAN_RECONNECT.includes(condition.type) && condition.sessions.length === 1
+			? reconnectButton(condition.sessions[0])
+			: undefined;
+	const element = h(
+		'li',
+		{ 'data-type': condition.type },
+		h(
+			'details',
+			{ open: place === 0 || (rank(condition) === 0 && place < 3) },
+			h('summary', {}, h('span', { class: 'severity' }), h('span', {}, h('b', {}), ' ', h('time', {}))),
+			h(
+				'dl',
+				{},
+				fact('Cause', h('span', {}), h('span', { class: 'muted' })),
+				fact('Remedy', h('span', {}), ' ', h('span', { class: 'runbook' })),
+			),
+		),
+		h(
+			'div',
+			{ class: 'condition-acts' },
+			h('button', { type: 'button', class: 'link affects' }),
+			condition.type === 'dead_letters' && h('a', { class: 'button small' }, 'Show dead letters'),
+			condition.type === 'queue_orphaned' &&
+				h(
+					'span',
+					{ class: 'unbound' },
+					unboundButtons(() => element.bindings),
+				),
+			reconnect?.button,
+		),
+		reconnect?.said,
+	);
+	return element;
 }
 
 function update(element, condition, select) {
-  const at = (selector) => element.querySelector(selector);
-  const { summary, since, cause, next_attempt: next, remedy, runbook, routes, bindings } = condition;
-  if (at('.mark')?.title !== condition.severity) at('.severity').replaceChildren(mark(kindOf(condition), condition.severity));
-  const age = secondsSince(since);
-  const began = age < DAY ? `${clock(since).slice(0, 5)} ${zone(new Date(since))}` : local(since);
-  say(at('summary b'), visible(summary));
-  say(at('time'), `since ${began} (${duration(age)})`);
-  Object.assign(at('time'), { dateTime: since, title: `${since} (UTC)` });
-  at('.cause').hidden = !cause && !next;
-  say(at('.cause span'), visible(cause ?? ''));
-  const wait = next && Math.ceil(secondsUntil(next));
-  say(at('.cause .muted'), next ? `${cause ? ' · ' : ''}next attempt ${wait > 0 ? `in ${duration(wait)}` : 'now'}` : '');
-  const advice = at('.remedy span');
-  // The bridge puts commands and settings between backticks.
-  const parts = visible(remedy).split('`');
-  if (advice.textContent !== parts.join('')) advice.replaceChildren(...parts.map((part, place) => (place % 2 === 1 ? h('code', {}, part) : part)));
-  say(at('.runbook'), `· runbook ${runbook}`);
-  element.bindings = bindings;
-  // Messages that wait at another replica are purged there.
-  at('.unbound')?.toggleAttribute('hidden', Boolean(condition.replica));
-  const affects = at('.affects');
-  affects.hidden = routes.length === 0;
-  say(affects, many(routes.length, 'route'));
-  affects.setAttribute('aria-label', `Show ${affects.textContent}: ${visible(summary)}`);
-  affects.onclick = () => select(visible(summary), routes);
-  const [route, binding] = bindings.length === 1 ? bindings[0].split('/') : [];
-  at('a')?.setAttribute('href', `#/dead-letters${query({ route, binding })}`);
+	const at = (selector) => element.querySelector(selector);
+	const { summary, since, cause, next_attempt: next, remedy, runbook, routes, bindings } = condition;
+	if (at('.mark')?.title !== condition.severity)
+		at('.severity').replaceChildren(mark(kindOf(condition), condition.severity));
+	const age = secondsSince(since);
+	const began = age < DAY ? `${clock(since).slice(0, 5)} ${zone(new Date(since))}` : local(since);
+	say(at('summary b'), visible(summary));
+	say(at('time'), `since ${began} (${duration(age)})`);
+	Object.assign(at('time'), { dateTime: since, title: `${since} (UTC)` });
+	at('.cause').hidden = !cause && !next;
+	say(at('.cause span'), visible(cause ?? ''));
+	const wait = next && Math.ceil(secondsUntil(next));
+	say(
+		at('.cause .muted'),
+		next ? `${cause ? ' · ' : ''}next attempt ${wait > 0 ? `in ${duration(wait)}` : 'now'}` : '',
+	);
+	const advice = at('.remedy span');
+	// The bridge puts commands and settings between backticks.
+	const parts = visible(remedy).split('`');
+	if (advice.textContent !== parts.join(''))
+		advice.replaceChildren(...parts.map((part, place) => (place % 2 === 1 ? h('code', {}, part) : part)));
+	say(at('.runbook'), `· runbook ${runbook}`);
+	element.bindings = bindings;
+	// Messages that wait at another replica are purged there.
+	at('.unbound')?.toggleAttribute('hidden', Boolean(condition.replica));
+	const affects = at('.affects');
+	affects.hidden = routes.length === 0;
+	say(affects, many(routes.length, 'route'));
+	affects.setAttribute('aria-label', `Show ${affects.textContent}: ${visible(summary)}`);
+	affects.onclick = () => select(visible(summary), routes);
+	const [route, binding] = bindings.length === 1 ? bindings[0].split('/') : [];
+	at('a')?.setAttribute('href', `#/dead-letters${query({ route, binding })}`);
 }

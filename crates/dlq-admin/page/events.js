@@ -10,26 +10,54 @@ const KINDS = { error: 'bad', warn: 'warn', info: 'calm' };
 const FIRST = 10;
 
 export function events() {
-  const list = h('ul', { class: 'card events' });
-  const all = h('button', { type: 'button', class: 'link', hidden: true, click: () => {
-    showsAll = !showsAll;
-    display();
-  } });
-  const root = h('details', { class: 'folded', toggle: () => root.open && changed() }, h('summary', {}, h('h2', {}, 'Recent events')), list, h('p', { class: 'paging' }, all));
-  let items = [];
-  let showsAll = false;
+	const list = h('ul', { class: 'card events' });
+	const all = h('button', {
+		type: 'button',
+		class: 'link',
+		hidden: true,
+		click: () => {
+			showsAll = !showsAll;
+			display();
+		},
+	});
+	const root = h(
+		'details',
+		{ class: 'folded', toggle: () => root.open && changed() },
+		h('summary', {}, h('h2', {}, 'Recent events')),
+		list,
+		h('p', { class: 'paging' }, all),
+	);
+	let items = [];
+	let showsAll = false;
 
-  function display() {
-    all.hidden = items.length <= FIRST;
-    say(all, showsAll ? 'Show fewer' : `Show the latest ${items.length}`);
-    keyed(list, showsAll ? items : items.slice(0, FIRST), ([key]) => key, ([, [event]]) => h('li', {}, mark(KINDS[event.level], event.level),
-      h('span', {}, h('time', { datetime: event.at, title: `${event.at} (UTC)` }, local(event.at)), ' ', visible(event.text))), () => {});
-  }
+	function display() {
+		all.hidden = items.length <= FIRST;
+		say(all, showsAll ? 'Show fewer' : `Show the latest ${items.length}`);
+		keyed(
+			list,
+			showsAll ? items : items.slice(0, FIRST),
+			([key]) => key,
+			([, [event]]) =>
+				h(
+					'li',
+					{},
+					mark(KINDS[event.level], event.level),
+					h(
+						'span',
+						{},
+						h('time', { datetime: event.at, title: `${event.at} (UTC)` }, local(event.at)),
+						' ',
+						visible(event.text),
+					),
+				),
+			() => {},
+		);
+	}
 
-  async function refresh() {
-    if (!root.open) return;
-    items = [...groups((await get('/api/v1/events')).items, (event) => `${event.at} ${event.event} ${event.text}`)];
-    display();
-  }
-  return { root, refresh };
+	async function refresh() {
+		if (!root.open) return;
+		items = [...groups((await get('/api/v1/events')).items, (event) => `${event.at} ${event.event} ${event.text}`)];
+		display();
+	}
+	return { root, refresh };
 }

@@ -7,66 +7,130 @@ import { visible, words } from './format.js';
 const VERDICTS = { delivered: 'good', refused: 'bad', deferred: 'warn', dropped: 'bad', queued: 'busy' };
 
 export function inject() {
-  const route = select('route', []);
-  const to = select('to', []);
-  const topic = h('input', { name: 'topic', required: true, spellcheck: 'false', autocapitalize: 'none', maxlength: 65535 });
-  const payload = h('textarea', { name: 'payload', rows: 6, spellcheck: 'false' });
-  const qos = select('qos', [['0', '0'], ['1', '1'], ['2', '2']], '1');
-  const retain = h('input', { type: 'checkbox', name: 'retain', id: 'f-retain' });
-  const send = h('button', { class: 'main needs-admin', disabled: true }, 'Send');
-  const said = h('div', { class: 'result' });
-  let known = [];
+	const route = select('route', []);
+	const to = select('to', []);
+	const topic = h('input', {
+		name: 'topic',
+		required: true,
+		spellcheck: 'false',
+		autocapitalize: 'none',
+		maxlength: 65535,
+	});
+	const payload = h('textarea', { name: 'payload', rows: 6, spellcheck: 'false' });
+	const qos = select(
+		'qos',
+		[
+			['0', '0'],
+			['1', '1'],
+			['2', '2'],
+		],
+		'1',
+	);
+	const retain = h('input', { type: 'checkbox', name: 'retain', id: 'f-retain' });
+	const send = h('button', { class: 'main needs-admin', disabled: true }, 'Send');
+	const said = h('div', { class: 'result' });
+	let known = [];
 
-  const targets = () => {
-    const chosen = known.find((one) => one.name === route.value);
-    const bindings = (chosen?.bindings ?? []).map((name) => [name, `only the binding ${name}`]);
-    to.replaceChildren(...[['', 'all its bindings, like a message from the source'], ...bindings].map(([value, title]) => h('option', { value }, title)));
-    topic.placeholder = chosen?.topics.map(visible).join(', ') ?? '';
-  };
-  route.addEventListener('change', targets);
+	const targets = () => {
+		const chosen = known.find((one) => one.name === route.value);
+		const bindings = (chosen?.bindings ?? []).map((name) => [name, `only the binding ${name}`]);
+		to.replaceChildren(
+			...[['', 'all its bindings, like a message from the source'], ...bindings].map(([value, title]) =>
+				h('option', { value }, title),
+			),
+		);
+		topic.placeholder = chosen?.topics.map(visible).join(', ') ?? '';
+	};
+	route.addEventListener('change', targets);
 
-  const submit = async (event) => {
-    event.preventDefault();
-    if (send.disabled) return;
-    send.disabled = true;
-    said.replaceChildren(h('p', { class: 'notice' }, 'Sent. Waiting up to 10 s for the results …'));
-    try {
-      const message = { topic: topic.value, payload: payload.value, qos: Number(qos.value), retain: retain.checked };
-      if (to.value !== '') message.binding = to.value;
-      const answer = await post(`/api/v1/routes/${encodeURIComponent(route.value)}/inject?wait=10`, message, { within: 60 });
-      said.replaceChildren(...outcome(route.value, answer));
-    } catch (problem) {
-      said.replaceChildren(h('p', { class: 'notice bad', role: 'alert' }, problem.field ? `${problem.field}: ${problem.detail}` : problem.message));
-    }
-    send.disabled = false;
-  };
+	const submit = async (event) => {
+		event.preventDefault();
+		if (send.disabled) return;
+		send.disabled = true;
+		said.replaceChildren(h('p', { class: 'notice' }, 'Sent. Waiting up to 10 s for the results …'));
+		try {
+			const message = { topic: topic.value, payload: payload.value, qos: Number(qos.value), retain: retain.checked };
+			if (to.value !== '') message.binding = to.value;
+			const answer = await post(`/api/v1/routes/${encodeURIComponent(route.value)}/inject?wait=10`, message, {
+				within: 60,
+			});
+			said.replaceChildren(...outcome(route.value, answer));
+		} catch (problem) {
+			said.replaceChildren(
+				h(
+					'p',
+					{ class: 'notice bad', role: 'alert' },
+					problem.field ? `${problem.field}: ${problem.detail}` : problem.message,
+				),
+			);
+		}
+		send.disabled = false;
+	};
 
-  const root = h('section', { class: 'narrow' }, h('h1', {}, 'Test message'),
-    h('p', { class: 'muted' }, 'Puts one message into the queues of the route, as if its source had sent it. The destinations receive it like any other message.'),
-    h('form', { class: 'card form', submit },
-      h('div', { class: 'pair' }, field('Route', route), field('To', to)),
-      field('Topic', topic, 'The topic that the message has at the source, without wildcards.'),
-      field('Payload', payload),
-      h('div', { class: 'pair' }, field('QoS', qos), h('p', { class: 'check' }, retain, h('label', { for: 'f-retain' }, 'Retain'))),
-      h('div', { class: 'buttons' }, send)), said);
+	const root = h(
+		'section',
+		{ class: 'narrow' },
+		h('h1', {}, 'Test message'),
+		h(
+			'p',
+			{ class: 'muted' },
+			'Puts one message into the queues of the route, as if its source had sent it. The destinations receive it like any other message.',
+		),
+		h(
+			'form',
+			{ class: 'card form', submit },
+			h('div', { class: 'pair' }, field('Route', route), field('To', to)),
+			field('Topic', topic, 'The topic that the message has at the source, without wildcards.'),
+			field('Payload', payload),
+			h(
+				'div',
+				{ class: 'pair' },
+				field('QoS', qos),
+				h('p', { class: 'check' }, retain, h('label', { for: 'f-retain' }, 'Retain')),
+			),
+			h('div', { class: 'buttons' }, send),
+		),
+		said,
+	);
 
-  const refresh = async () => {
-    if (known.length > 0) return;
-    known = (await get('/api/v1/routes')).items;
-    route.replaceChildren(...known.map((one) => h('option', { value: one.name }, one.name)));
-    targets();
-    send.disabled = known.length === 0;
-  };
-  return { root, title: 'Test message', refresh };
+	const refresh = async () => {
+		if (known.length > 0) return;
+		known = (await get('/api/v1/routes')).items;
+		route.replaceChildren(...known.map((one) => h('option', { value: one.name }, one.name)));
+		targets();
+		send.disabled = known.length === 0;
+	};
+	return { root, title: 'Test message', refresh };
 }
 
 function outcome(route, answer) {
-  const rows = answer.bindings.map((one) => h('tr', {}, h('th', { scope: 'row' }, `${route}/${one.binding}`),
-    h('td', {}, pill(VERDICTS[one.verdict] ?? 'calm', one.verdict ? words(one.verdict) : 'queued')),
-    h('td', {}, one.reason && h('code', {}, one.reason), one.dead_letter && [' ', h('a', { href: `#/dead-letters/${encodeURIComponent(one.dead_letter)}` }, 'Look at it')])));
-  announce(answer.bindings.map((one) => `${one.binding}: ${one.verdict ?? 'queued'}`).join(', '));
-  return [
-    h('p', { class: 'notice' }, answer.stored ? 'It is stored. Its message id is ' : 'It is not stored yet, because the disk is slow or fails. Its message id is ', h('code', {}, answer.message_id)),
-    table('Results of the test message', [['Binding'], ['Outcome'], ['Reason']], h('tbody', {}, rows)),
-  ];
+	const rows = answer.bindings.map((one) =>
+		h(
+			'tr',
+			{},
+			h('th', { scope: 'row' }, `${route}/${one.binding}`),
+			h('td', {}, pill(VERDICTS[one.verdict] ?? 'calm', one.verdict ? words(one.verdict) : 'queued')),
+			h(
+				'td',
+				{},
+				one.reason && h('code', {}, one.reason),
+				one.dead_letter && [
+					' ',
+					h('a', { href: `#/dead-letters/${encodeURIComponent(one.dead_letter)}` }, 'Look at it'),
+				],
+			),
+		),
+	);
+	announce(answer.bindings.map((one) => `${one.binding}: ${one.verdict ?? 'queued'}`).join(', '));
+	return [
+		h(
+			'p',
+			{ class: 'notice' },
+			answer.stored
+				? 'It is stored. Its message id is '
+				: 'It is not stored yet, because the disk is slow or fails. Its message id is ',
+			h('code', {}, answer.message_id),
+		),
+		table('Results of the test message', [['Binding'], ['Outcome'], ['Reason']], h('tbody', {}, rows)),
+	];
 }

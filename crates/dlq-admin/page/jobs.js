@@ -12,77 +12,139 @@ export const startJob = (kind, filter) => post(`/api/v1/dead-letters/${kind}`, {
 
 /** What became of the messages that a job has queued, in words. */
 export function outcomes(job) {
-  const { queued, delivered, refused, deferred, dropped } = job.outcomes;
-  if (job.deleted) return `${job.dry_run ? 'dry run: ' : ''}${number(job.deleted.waiting)} waiting, ${many(job.deleted.dead_letters, 'dead letter')}, ${number(job.deleted.archived)} archived`;
-  if (job.dry_run) return `dry run: ${number(queued)} would be sent`;
-  const counts = { delivered, [job.of_dead_letters ? 'refused again' : 'refused']: refused, deferred, dropped, 'still queued': queued - delivered - refused - deferred - dropped };
-  return Object.entries(counts).filter(([, count]) => count > 0).map(([name, count]) => `${number(count)} ${name}`).join(', ');
+	const { queued, delivered, refused, deferred, dropped } = job.outcomes;
+	if (job.deleted)
+		return `${job.dry_run ? 'dry run: ' : ''}${number(job.deleted.waiting)} waiting, ${many(job.deleted.dead_letters, 'dead letter')}, ${number(job.deleted.archived)} archived`;
+	if (job.dry_run) return `dry run: ${number(queued)} would be sent`;
+	const counts = {
+		delivered,
+		[job.of_dead_letters ? 'refused again' : 'refused']: refused,
+		deferred,
+		dropped,
+		'still queued': queued - delivered - refused - deferred - dropped,
+	};
+	return Object.entries(counts)
+		.filter(([, count]) => count > 0)
+		.map(([name, count]) => `${number(count)} ${name}`)
+		.join(', ');
 }
 
 export function jobs() {
-  const said = h('p', { class: 'notice bad', role: 'alert', hidden: true });
-  const list = h('div', { class: 'loading', 'aria-busy': 'true' }, 'Asking the bridge …');
-  const root = h('section', {}, h('h1', {}, 'Jobs'),
-    h('p', { class: 'muted' }, 'A job resends messages of the archive, or redrives or deletes many dead letters. It continues when you close this page. Only a resend continues after a restart of the bridge.'), said, list);
+	const said = h('p', { class: 'notice bad', role: 'alert', hidden: true });
+	const list = h('div', { class: 'loading', 'aria-busy': 'true' }, 'Asking the bridge …');
+	const root = h(
+		'section',
+		{},
+		h('h1', {}, 'Jobs'),
+		h(
+			'p',
+			{ class: 'muted' },
+			'A job resends messages of the archive, or redrives or deletes many dead letters. It continues when you close this page. Only a resend continues after a restart of the bridge.',
+		),
+		said,
+		list,
+	);
 
-  const cancel = async (job) => {
-    try {
-      await post(`/api/v1/jobs/${encodeURIComponent(job.id)}/cancel`);
-      said.hidden = true;
-      announce('The job is cancelled. What it has already done is not undone.');
-      await refresh();
-    } catch (problem) {
-      say(said, problem.message);
-      said.hidden = false;
-    }
-  };
+	const cancel = async (job) => {
+		try {
+			await post(`/api/v1/jobs/${encodeURIComponent(job.id)}/cancel`);
+			said.hidden = true;
+			announce('The job is cancelled. What it has already done is not undone.');
+			await refresh();
+		} catch (problem) {
+			say(said, problem.message);
+			said.hidden = false;
+		}
+	};
 
-  async function refresh() {
-    const { items } = await get('/api/v1/jobs');
-    list.removeAttribute('aria-busy');
-    list.className = '';
-    if (items.length === 0) {
-      list.replaceChildren(h('p', { class: 'empty' }, h('b', {}, 'There are no jobs.'), ' This page starts a job when you resend messages, or redrive or delete more than a thousand dead letters at once.'));
-      return;
-    }
-    if (!list.querySelector('table')) {
-      list.replaceChildren(table('Jobs, the newest first', [['Job'], ['State'], ['Progress'], ['Moved', 'num'], ['Not moved'], ['Result'], ['Started'], ['Actions', 'unseen']], h('tbody', {})));
-    }
-    keyed(list.querySelector('tbody'), items, (job) => job.id, (job) => make(job, cancel), display);
-  }
-  return { root, title: 'Jobs', refresh };
+	async function refresh() {
+		const { items } = await get('/api/v1/jobs');
+		list.removeAttribute('aria-busy');
+		list.className = '';
+		if (items.length === 0) {
+			list.replaceChildren(
+				h(
+					'p',
+					{ class: 'empty' },
+					h('b', {}, 'There are no jobs.'),
+					' This page starts a job when you resend messages, or redrive or delete more than a thousand dead letters at once.',
+				),
+			);
+			return;
+		}
+		if (!list.querySelector('table')) {
+			list.replaceChildren(
+				table(
+					'Jobs, the newest first',
+					[
+						['Job'],
+						['State'],
+						['Progress'],
+						['Moved', 'num'],
+						['Not moved'],
+						['Result'],
+						['Started'],
+						['Actions', 'unseen'],
+					],
+					h('tbody', {}),
+				),
+			);
+		}
+		keyed(
+			list.querySelector('tbody'),
+			items,
+			(job) => job.id,
+			(job) => make(job, cancel),
+			display,
+		);
+	}
+	return { root, title: 'Jobs', refresh };
 }
 
 function make(job, cancel) {
-  return h('tr', {},
-    h('th', { scope: 'row' }, h('span', { class: 'strong' }, job.kind), h('span', { class: 'sub' }, visible(job.about))),
-    cell('State', ''),
-    cell('Progress', '', h('progress', { 'aria-label': `Progress of the ${job.kind}` }), h('span', { class: 'sub' })),
-    cell('Moved', 'num'), cell('Not moved', ''), cell('Result', '', h('span', {}), h('span', { class: 'sub' })),
-    cell('Started', 'when', h('time', { datetime: job.started, title: `${job.started} (UTC)` }, local(job.started))),
-    cell('Actions', 'acts', h('button', { type: 'button', class: 'small needs-operator', click: () => cancel(job) }, 'Cancel')));
+	return h(
+		'tr',
+		{},
+		h(
+			'th',
+			{ scope: 'row' },
+			h('span', { class: 'strong' }, job.kind),
+			h('span', { class: 'sub' }, visible(job.about)),
+		),
+		cell('State', ''),
+		cell('Progress', '', h('progress', { 'aria-label': `Progress of the ${job.kind}` }), h('span', { class: 'sub' })),
+		cell('Moved', 'num'),
+		cell('Not moved', ''),
+		cell('Result', '', h('span', {}), h('span', { class: 'sub' })),
+		cell('Started', 'when', h('time', { datetime: job.started, title: `${job.started} (UTC)` }, local(job.started))),
+		cell(
+			'Actions',
+			'acts',
+			h('button', { type: 'button', class: 'small needs-operator', click: () => cancel(job) }, 'Cancel'),
+		),
+	);
 }
 
 function display(row, job) {
-  const [, state, progress, done, failed, result, , acts] = row.children;
-  if (state.dataset.is !== job.state) {
-    state.dataset.is = job.state;
-    state.replaceChildren(pill(STATES[job.state] ?? 'calm', job.state));
-    // Announces a job that has ended since it was first shown.
-    if (state.dataset.seen) announce(`The ${job.kind} is ${job.state}: ${number(job.done)} of ${number(job.matched)}.`);
-    state.dataset.seen = '1';
-  }
-  const [bar, text] = progress.children;
-  bar.max = Math.max(1, job.among);
-  bar.value = job.state === 'done' ? bar.max : job.looked_at;
-  const held = job.held_up.map(({ route, binding, by }) => ` · held up at ${route}/${binding}: ${words(by)}`);
-  say(text, `checked ${number(job.looked_at)} of ${number(job.among)}, ${number(job.matched)} match${held.join('')}`);
-  say(done, number(job.done));
-  const left = Object.entries(job.failed);
-  say(failed, left.length === 0 ? '–' : left.map(([word, count]) => `${number(count)} ${words(word)}`).join(', '));
-  failed.classList.toggle('nothing', left.length === 0);
-  say(result.firstChild, outcomes(job) || '–');
-  say(result.lastChild, visible(localTimes(job.notes.join('; '))));
-  acts.firstChild.hidden = job.state !== 'running';
-  row.title = job.ended ? `ended ${local(job.ended)}, ${many(job.done, 'entry', 'entries')}` : '';
+	const [, state, progress, done, failed, result, , acts] = row.children;
+	if (state.dataset.is !== job.state) {
+		state.dataset.is = job.state;
+		state.replaceChildren(pill(STATES[job.state] ?? 'calm', job.state));
+		// Announces a job that has ended since it was first shown.
+		if (state.dataset.seen) announce(`The ${job.kind} is ${job.state}: ${number(job.done)} of ${number(job.matched)}.`);
+		state.dataset.seen = '1';
+	}
+	const [bar, text] = progress.children;
+	bar.max = Math.max(1, job.among);
+	bar.value = job.state === 'done' ? bar.max : job.looked_at;
+	const held = job.held_up.map(({ route, binding, by }) => ` · held up at ${route}/${binding}: ${words(by)}`);
+	say(text, `checked ${number(job.looked_at)} of ${number(job.among)}, ${number(job.matched)} match${held.join('')}`);
+	say(done, number(job.done));
+	const left = Object.entries(job.failed);
+	say(failed, left.length === 0 ? '–' : left.map(([word, count]) => `${number(count)} ${words(word)}`).join(', '));
+	failed.classList.toggle('nothing', left.length === 0);
+	say(result.firstChild, outcomes(job) || '–');
+	say(result.lastChild, visible(localTimes(job.notes.join('; '))));
+	acts.firstChild.hidden = job.state !== 'running';
+	row.title = job.ended ? `ended ${local(job.ended)}, ${many(job.done, 'entry', 'entries')}` : '';
 }

@@ -14,219 +14,414 @@ const SHOWN = 2000;
 const MESSAGE_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 const DIGEST = /^[0-9a-f]{64}$/i;
 const STATES = ['queued', 'deferred', 'dead_letter', 'delivered', 'merged', 'dropped', 'in_progress'];
-const KINDS = { delivered: 'good', merged: 'good', queued: 'busy', in_progress: 'busy', deferred: 'warn', dead_letter: 'bad', dropped: 'bad' };
+const KINDS = {
+	delivered: 'good',
+	merged: 'good',
+	queued: 'busy',
+	in_progress: 'busy',
+	deferred: 'warn',
+	dead_letter: 'bad',
+	dropped: 'bad',
+};
 const COLUMNS = [['Topic'], ['Where it is'], ['Binding'], ['Received'], ['Actions', 'unseen']];
 
 /** What a search field means: an id, a topic with wildcards, or a part of a topic. */
 export function searched(text) {
-  const search = text.trim();
-  if (MESSAGE_ID.test(search)) return { id: search.toLowerCase() };
-  return /[+#]/.test(search) ? { topic: search } : { contains: search };
+	const search = text.trim();
+	if (MESSAGE_ID.test(search)) return { id: search.toLowerCase() };
+	return /[+#]/.test(search) ? { topic: search } : { contains: search };
 }
 
 /** The searches for what was typed, in the order in which they run. The archive does not know the
     topics at the destination and may be off, so the search for a part of a topic follows that for a text. */
 function subjects(text) {
-  if (DIGEST.test(text)) return [{ digest: text.toLowerCase() }];
-  const subject = searched(text);
-  if (text === '' || subject.id || document.body.dataset.role === 'viewer') return [subject];
-  if (/^(\.|\$(topic|levels|headers|received)\b)/.test(text)) return [{ where: text }];
-  return /(^|\/)[+#](\/|$)/.test(text) ? [subject] : [{ text }, { contains: text }];
+	if (DIGEST.test(text)) return [{ digest: text.toLowerCase() }];
+	const subject = searched(text);
+	if (text === '' || subject.id || document.body.dataset.role === 'viewer') return [subject];
+	if (/^(\.|\$(topic|levels|headers|received)\b)/.test(text)) return [{ where: text }];
+	return /(^|\/)[+#](\/|$)/.test(text) ? [subject] : [{ text }, { contains: text }];
 }
 
 export function messages(hash) {
-  const wanted = Object.fromEntries(new URLSearchParams(hash ?? ''));
-  const text = (wanted.search ?? '').trim();
-  const narrowed = { key: wanted.key, state: wanted.state };
-  const said = h('p', { class: 'found', role: 'status' });
-  const bar = h('progress', { 'aria-label': 'Progress of the search', max: 100, hidden: true });
-  const cancel = h('button', { type: 'button', class: 'small', hidden: true, click: () => { isCancelled = true; } }, 'Cancel');
-  const all = h('button', { type: 'button', class: 'needs-operator', hidden: true, click: () => askResend(undefined, { filter: { ...subjects(text)[0], ...narrowed } }) }, 'Send all that match again');
-  const unsearched = h('div', { class: 'notice warn', role: 'status', hidden: true }, h('b', {}, 'This result may be incomplete:'), h('ul', {}));
-  const list = h('div', {});
-  const more = h('button', { type: 'button', hidden: true, click: () => find() }, 'Continue the search');
-  const root = h('section', { left: () => { isCancelled = true; } }, h('h1', {}, 'Messages'), form(wanted),
-    h('div', { class: 'list-head' }, said, bar, cancel, h('div', { class: 'tools' }, all)), unsearched, list, h('p', { class: 'paging' }, more));
-  const [gaps, hints, seen] = [new Set(), new Set(), new Set()];
-  /** Each original with its part of the table, by its id. */
-  const originals = new Map();
-  /** The searches that are not finished. `cursor` belongs to the first one. */
-  let left;
-  let cursor;
-  let [count, archived] = [0, 0];
-  let isCancelled = false;
+	const wanted = Object.fromEntries(new URLSearchParams(hash ?? ''));
+	const text = (wanted.search ?? '').trim();
+	const narrowed = { key: wanted.key, state: wanted.state };
+	const said = h('p', { class: 'found', role: 'status' });
+	const bar = h('progress', { 'aria-label': 'Progress of the search', max: 100, hidden: true });
+	const cancel = h(
+		'button',
+		{
+			type: 'button',
+			class: 'small',
+			hidden: true,
+			click: () => {
+				isCancelled = true;
+			},
+		},
+		'Cancel',
+	);
+	const all = h(
+		'button',
+		{
+			type: 'button',
+			class: 'needs-operator',
+			hidden: true,
+			click: () => askResend(undefined, { filter: { ...subjects(text)[0], ...narrowed } }),
+		},
+		'Send all that match again',
+	);
+	const unsearched = h(
+		'div',
+		{ class: 'notice warn', role: 'status', hidden: true },
+		h('b', {}, 'This result may be incomplete:'),
+		h('ul', {}),
+	);
+	const list = h('div', {});
+	const more = h('button', { type: 'button', hidden: true, click: () => find() }, 'Continue the search');
+	const root = h(
+		'section',
+		{
+			left: () => {
+				isCancelled = true;
+			},
+		},
+		h('h1', {}, 'Messages'),
+		form(wanted),
+		h('div', { class: 'list-head' }, said, bar, cancel, h('div', { class: 'tools' }, all)),
+		unsearched,
+		list,
+		h('p', { class: 'paging' }, more),
+	);
+	const [gaps, hints, seen] = [new Set(), new Set(), new Set()];
+	/** Each original with its part of the table, by its id. */
+	const originals = new Map();
+	/** The searches that are not finished. `cursor` belongs to the first one. */
+	let left;
+	let cursor;
+	let [count, archived] = [0, 0];
+	let isCancelled = false;
 
-  async function find() {
-    const limit = count + PAGE;
-    [isCancelled, more.hidden, cancel.hidden] = [false, true, false];
-    say(said, 'Searching …');
-    try {
-      let isComplete = true;
-      while (left.length > 0 && !isCancelled && (count < limit || !isComplete)) {
-        const page = await get(`/api/v1/messages${query({ ...left[0], ...narrowed, steps: true, limit: Math.max(0, limit - count) || PAGE, cursor })}`, { within: 60 });
-        // These are more originals than were asked for, so the outcomes of the earlier ones are all there.
-        if (page.progress && count >= limit) break;
-        show(page);
-        cursor = page.next;
-        isComplete = !cursor || !(left[0].text || left[0].where) || originals.size === 0;
-        if (!cursor) left.shift();
-      }
-      finish();
-    } catch (problem) {
-      if (problem.status !== 401) say(said, problem.message);
-    } finally {
-      [bar.hidden, cancel.hidden, more.hidden] = [true, true, left.length === 0];
-    }
-  }
+	async function find() {
+		const limit = count + PAGE;
+		[isCancelled, more.hidden, cancel.hidden] = [false, true, false];
+		say(said, 'Searching …');
+		try {
+			let isComplete = true;
+			while (left.length > 0 && !isCancelled && (count < limit || !isComplete)) {
+				const page = await get(
+					`/api/v1/messages${query({ ...left[0], ...narrowed, steps: true, limit: Math.max(0, limit - count) || PAGE, cursor })}`,
+					{ within: 60 },
+				);
+				// These are more originals than were asked for, so the outcomes of the earlier ones are all there.
+				if (page.progress && count >= limit) break;
+				show(page);
+				cursor = page.next;
+				isComplete = !cursor || !(left[0].text || left[0].where) || originals.size === 0;
+				if (!cursor) left.shift();
+			}
+			finish();
+		} catch (problem) {
+			if (problem.status !== 401) say(said, problem.message);
+		} finally {
+			[bar.hidden, cancel.hidden, more.hidden] = [true, true, left.length === 0];
+		}
+	}
 
-  function show(page) {
-    page.gaps.forEach((gap) => gaps.add(gap));
-    page.hints.forEach((hint) => hints.add(hint));
-    unsearched.hidden = gaps.size === 0;
-    unsearched.lastChild.replaceChildren(...[...gaps].map((gap) => h('li', {}, visible(localTimes(gap)))));
-    if (page.progress) {
-      archived += page.progress.searched;
-      Object.assign(bar, { value: page.progress.percent, hidden: false });
-      say(said, `Searching … ${many(archived, 'archived message')} so far`);
-    }
-    for (const original of page.originals ?? []) {
-      originals.set(original.id, { original, body: h('tbody', {}, originalRow(original)) });
-      // With a state, an original is shown only when it has that state at a binding.
-      if (!wanted.state) append(originals.get(original.id).body);
-    }
-    for (const message of page.items) {
-      const name = `${message.id} ${nameOf(message)}`;
-      if (seen.has(name)) continue;
-      seen.add(name);
-      const { original, body = h('tbody', {}) } = originals.get(message.original_id ?? message.id) ?? {};
-      body.append(row(message, original));
-      if (!body.parentNode) append(body);
-    }
-  }
+	function show(page) {
+		page.gaps.forEach((gap) => gaps.add(gap));
+		page.hints.forEach((hint) => hints.add(hint));
+		unsearched.hidden = gaps.size === 0;
+		unsearched.lastChild.replaceChildren(...[...gaps].map((gap) => h('li', {}, visible(localTimes(gap)))));
+		if (page.progress) {
+			archived += page.progress.searched;
+			Object.assign(bar, { value: page.progress.percent, hidden: false });
+			say(said, `Searching … ${many(archived, 'archived message')} so far`);
+		}
+		for (const original of page.originals ?? []) {
+			originals.set(original.id, { original, body: h('tbody', {}, originalRow(original)) });
+			// With a state, an original is shown only when it has that state at a binding.
+			if (!wanted.state) append(originals.get(original.id).body);
+		}
+		for (const message of page.items) {
+			const name = `${message.id} ${nameOf(message)}`;
+			if (seen.has(name)) continue;
+			seen.add(name);
+			const { original, body = h('tbody', {}) } = originals.get(message.original_id ?? message.id) ?? {};
+			body.append(row(message, original));
+			if (!body.parentNode) append(body);
+		}
+	}
 
-  function append(body) {
-    if (count === 0) list.replaceChildren(table('Messages', COLUMNS));
-    list.querySelector('table').append(body);
-    count += 1;
-  }
+	function append(body) {
+		if (count === 0) list.replaceChildren(table('Messages', COLUMNS));
+		list.querySelector('table').append(body);
+		count += 1;
+	}
 
-  function finish() {
-    all.hidden = count === 0 || (originals.size === 0 && Boolean(subjects(text)[0].text));
-    say(said, `${many(count, 'message')}${left.length > 0 ? ' so far' : ''}`);
-    if (count > 0 || left.length > 0) return;
-    const canBeKey = subjects(text).at(-1).contains && !wanted.key;
-    list.replaceChildren(h('div', { class: 'empty' }, h('b', {}, 'no such message was found'),
-      archived > 0 && h('p', {}, `archived messages that were searched: ${number(archived)}`), ...[...hints].map((hint) => h('p', {}, visible(localTimes(hint)))),
-      text !== '' && h('p', { class: 'viewer-only' }, 'payloads were not searched, because this needs the role reader'),
-      Boolean(canBeKey) && h('p', { class: 'needs-reader' }, h('a', { href: `#/messages${query({ ...wanted, search: '', key: text })}` }, `Search for the key ${visible(text)}`))));
-  }
+	function finish() {
+		all.hidden = count === 0 || (originals.size === 0 && Boolean(subjects(text)[0].text));
+		say(said, `${many(count, 'message')}${left.length > 0 ? ' so far' : ''}`);
+		if (count > 0 || left.length > 0) return;
+		const canBeKey = subjects(text).at(-1).contains && !wanted.key;
+		list.replaceChildren(
+			h(
+				'div',
+				{ class: 'empty' },
+				h('b', {}, 'no such message was found'),
+				archived > 0 && h('p', {}, `archived messages that were searched: ${number(archived)}`),
+				...[...hints].map((hint) => h('p', {}, visible(localTimes(hint)))),
+				text !== '' &&
+					h('p', { class: 'viewer-only' }, 'payloads were not searched, because this needs the role reader'),
+				Boolean(canBeKey) &&
+					h(
+						'p',
+						{ class: 'needs-reader' },
+						h(
+							'a',
+							{ href: `#/messages${query({ ...wanted, search: '', key: text })}` },
+							`Search for the key ${visible(text)}`,
+						),
+					),
+			),
+		);
+	}
 
-  function originalRow(original) {
-    return h('tr', { class: 'original' }, h('th', { scope: 'rowgroup', colspan: COLUMNS.length },
-      h('span', { class: 'sub' }, `Received on ${visible(original.topic)} at ${local(original.received)} · ${bytes(fromBase64(original.payload).length)}${original.replay ? ' · a retained message, for a subscription' : ''}`),
-      payload(original)));
-  }
+	function originalRow(original) {
+		return h(
+			'tr',
+			{ class: 'original' },
+			h(
+				'th',
+				{ scope: 'rowgroup', colspan: COLUMNS.length },
+				h(
+					'span',
+					{ class: 'sub' },
+					`Received on ${visible(original.topic)} at ${local(original.received)} · ${bytes(fromBase64(original.payload).length)}${original.replay ? ' · a retained message, for a subscription' : ''}`,
+				),
+				payload(original),
+			),
+		);
+	}
 
-  function row(message, original) {
-    // The coloured label already shows the state, so it is left out here.
-    const state = words(message.state);
-    const where = message.whereabouts.startsWith(`${state} `) ? message.whereabouts.slice(state.length + 1) : message.whereabouts;
-    const place = h('span', {}, visible(localTimes(where)));
-    const other = message.destination_topic && message.destination_topic !== message.topic;
-    const element = h('tr', {},
-      h('th', { scope: 'row', class: 'topic' }, visible(message.topic), other && h('span', { class: 'sub' }, `→ ${visible(message.destination_topic)}`),
-        message.key !== undefined && h('span', { class: 'sub' }, 'key ', h('code', {}, visible(message.key)))),
-      cell('Where it is', 'place', pill(KINDS[message.state] ?? 'calm', state), ' ', place, message.resent && h('span', { class: 'sub' }, 'resent from the archive'),
-        original && afterSteps(original, message)),
-      cell('Binding', '', message.binding ? `${message.route}/${message.binding}` : h('span', { class: 'nothing' }, 'none'),
-        message.replica && h('span', { class: 'sub' }, `at replica ${visible(message.replica)}`)),
-      cell('Received', 'when', h('time', { datetime: message.received, title: `${message.received} (UTC), message ${message.id}` }, local(message.received))),
-      cell('Actions', 'acts', actions(message, place), ' ', message.binding && (original ? againButton(message, original) : payloadLink(message))));
-    return element;
-  }
+	function row(message, original) {
+		// The coloured label already shows the state, so it is left out here.
+		const state = words(message.state);
+		const where = message.whereabouts.startsWith(`${state} `)
+			? message.whereabouts.slice(state.length + 1)
+			: message.whereabouts;
+		const place = h('span', {}, visible(localTimes(where)));
+		const other = message.destination_topic && message.destination_topic !== message.topic;
+		const element = h(
+			'tr',
+			{},
+			h(
+				'th',
+				{ scope: 'row', class: 'topic' },
+				visible(message.topic),
+				other && h('span', { class: 'sub' }, `→ ${visible(message.destination_topic)}`),
+				message.key !== undefined && h('span', { class: 'sub' }, 'key ', h('code', {}, visible(message.key))),
+			),
+			cell(
+				'Where it is',
+				'place',
+				pill(KINDS[message.state] ?? 'calm', state),
+				' ',
+				place,
+				message.resent && h('span', { class: 'sub' }, 'resent from the archive'),
+				original && afterSteps(original, message),
+			),
+			cell(
+				'Binding',
+				'',
+				message.binding ? `${message.route}/${message.binding}` : h('span', { class: 'nothing' }, 'none'),
+				message.replica && h('span', { class: 'sub' }, `at replica ${visible(message.replica)}`),
+			),
+			cell(
+				'Received',
+				'when',
+				h(
+					'time',
+					{ datetime: message.received, title: `${message.received} (UTC), message ${message.id}` },
+					local(message.received),
+				),
+			),
+			cell(
+				'Actions',
+				'acts',
+				actions(message, place),
+				' ',
+				message.binding && (original ? againButton(message, original) : payloadLink(message)),
+			),
+		);
+		return element;
+	}
 
-  function againButton(message, { id }) {
-    const letter = { ...message, id: message.entry, original_id: id, original: message.reason === 'step_failed' ? undefined : 'archived' };
-    const click = () => (message.state === 'dead_letter' && message.entry ? sendAgain({ ids: [letter.id], letters: [letter] }) : askResend([nameOf(message)], { filter: { id } }));
-    return h('button', { type: 'button', class: 'small needs-operator', click }, 'Send again');
-  }
+	function againButton(message, { id }) {
+		const letter = {
+			...message,
+			id: message.entry,
+			original_id: id,
+			original: message.reason === 'step_failed' ? undefined : 'archived',
+		};
+		const click = () =>
+			message.state === 'dead_letter' && message.entry
+				? sendAgain({ ids: [letter.id], letters: [letter] })
+				: askResend([nameOf(message)], { filter: { id } });
+		return h('button', { type: 'button', class: 'small needs-operator', click }, 'Send again');
+	}
 
-  function payloadLink(message) {
-    return !wanted.payload && h('a', { class: 'needs-reader', href: `#/messages${query({ search: message.original_id ?? message.id, payload: 1 })}` }, 'Payload');
-  }
+	function payloadLink(message) {
+		return (
+			!wanted.payload &&
+			h(
+				'a',
+				{
+					class: 'needs-reader',
+					href: `#/messages${query({ search: message.original_id ?? message.id, payload: 1 })}`,
+				},
+				'Payload',
+			)
+		);
+	}
 
-  function actions(message, place) {
-    if (message.state === 'dead_letter' && message.entry) return h('a', { href: `#/dead-letters/${encodeURIComponent(message.entry)}` }, 'Look at it');
-    if (!message.entry) return '';
-    const act = (verb, label, told) => h('button', { type: 'button', class: 'small needs-operator', click: async ({ target }) => {
-      target.disabled = true;
-      try {
-        const answer = await post(`/api/v1/messages/${encodeURIComponent(message.entry)}/${verb}`, undefined, { within: 30 });
-        say(place, visible(localTimes(told(answer))));
-        announce(place.textContent);
-      } catch (problem) {
-        say(place, problem.detail ?? problem.message);
-      }
-      target.disabled = false;
-    } }, label);
-    return [
-      act('try', 'Try now', (answer) => answer.whereabouts ?? [words(answer.verdict), answer.reason].filter(Boolean).join(': ')), ' ',
-      act('give-up', 'Give up', () => 'is a dead letter now, and can be redriven'),
-    ];
-  }
+	function actions(message, place) {
+		if (message.state === 'dead_letter' && message.entry)
+			return h('a', { href: `#/dead-letters/${encodeURIComponent(message.entry)}` }, 'Look at it');
+		if (!message.entry) return '';
+		const act = (verb, label, told) =>
+			h(
+				'button',
+				{
+					type: 'button',
+					class: 'small needs-operator',
+					click: async ({ target }) => {
+						target.disabled = true;
+						try {
+							const answer = await post(`/api/v1/messages/${encodeURIComponent(message.entry)}/${verb}`, undefined, {
+								within: 30,
+							});
+							say(place, visible(localTimes(told(answer))));
+							announce(place.textContent);
+						} catch (problem) {
+							say(place, problem.detail ?? problem.message);
+						}
+						target.disabled = false;
+					},
+				},
+				label,
+			);
+		return [
+			act(
+				'try',
+				'Try now',
+				(answer) => answer.whereabouts ?? [words(answer.verdict), answer.reason].filter(Boolean).join(': '),
+			),
+			' ',
+			act('give-up', 'Give up', () => 'is a dead letter now, and can be redriven'),
+		];
+	}
 
-  async function refresh(bridge) {
-    // Load only once, so that the list does not move while somebody reads it.
-    if (left) return;
-    left = subjects(text);
-    if (wanted.payload) left.unshift({ ...left[0], where: 'true' });
-    Object.assign(narrowed, period(wanted, bridge.now));
-    await find();
-  }
-  return { root, title: 'Messages', refresh };
+	async function refresh(bridge) {
+		// Load only once, so that the list does not move while somebody reads it.
+		if (left) return;
+		left = subjects(text);
+		if (wanted.payload) left.unshift({ ...left[0], where: 'true' });
+		Object.assign(narrowed, period(wanted, bridge.now));
+		await find();
+	}
+	return { root, title: 'Messages', refresh };
 }
 
 /** The beginning of a payload, as text or as a hex dump. */
 function payload({ payload: base64, payload_text: text }) {
-  const data = fromBase64(base64);
-  const isCut = text === undefined ? data.length > SHOWN / 4 : text.length > SHOWN;
-  return h('code', {}, text === undefined ? hex(data.subarray(0, SHOWN / 4)) : visibleLines(text.slice(0, SHOWN)), isCut && ' …');
+	const data = fromBase64(base64);
+	const isCut = text === undefined ? data.length > SHOWN / 4 : text.length > SHOWN;
+	return h(
+		'code',
+		{},
+		text === undefined ? hex(data.subarray(0, SHOWN / 4)) : visibleLines(text.slice(0, SHOWN)),
+		isCut && ' …',
+	);
 }
 
 /** What the steps have made of the original for this message. Only a payload with its digest is shown as sent. */
 function afterSteps(original, message) {
-  const found = resultOf(original, message);
-  if (!found) return undefined;
-  const { preview, result, hasChanged } = found;
-  const block = (text, ...more) => h('div', { class: 'sent' }, h('span', { class: 'sub' }, `${message.state === 'delivered' ? 'Sent' : 'To send'}: ${text}`), more);
-  if (result === original) return block('the payload as it was received');
-  if (result) return block(`changed by ${preview.changed_by.join(', ')}; computed again, and confirmed by its digest`, payload(result));
-  if (!preview) return block('not known, because no such binding takes this message now');
-  if (!hasChanged) return block('not known, because it depends on earlier messages, or is too much to compute again');
-  const [first, ...rest] = preview.results;
-  const changed = 'not known, because the steps have changed since. Now they';
-  if (preview.error) return block(`${changed} fail: ${visible(preview.error)}`);
-  return first ? block(`${changed} give this${rest.length > 0 ? ` and ${number(rest.length)} more` : ''}:`, payload(first)) : block(`${changed} drop the message.`);
+	const found = resultOf(original, message);
+	if (!found) return undefined;
+	const { preview, result, hasChanged } = found;
+	const block = (text, ...more) =>
+		h(
+			'div',
+			{ class: 'sent' },
+			h('span', { class: 'sub' }, `${message.state === 'delivered' ? 'Sent' : 'To send'}: ${text}`),
+			more,
+		);
+	if (result === original) return block('the payload as it was received');
+	if (result)
+		return block(
+			`changed by ${preview.changed_by.join(', ')}; computed again, and confirmed by its digest`,
+			payload(result),
+		);
+	if (!preview) return block('not known, because no such binding takes this message now');
+	if (!hasChanged) return block('not known, because it depends on earlier messages, or is too much to compute again');
+	const [first, ...rest] = preview.results;
+	const changed = 'not known, because the steps have changed since. Now they';
+	if (preview.error) return block(`${changed} fail: ${visible(preview.error)}`);
+	return first
+		? block(`${changed} give this${rest.length > 0 ? ` and ${number(rest.length)} more` : ''}:`, payload(first))
+		: block(`${changed} drop the message.`);
 }
 
 function form(wanted) {
-  const states = [['', 'any'], ...STATES.map((state) => [state, words(state)])];
-  const submit = (event) => {
-    event.preventDefault();
-    search(Object.fromEntries(new FormData(event.target)));
-  };
-  return h('form', { class: 'filters', role: 'search', 'aria-label': 'Messages', submit },
-    h('div', { class: 'wide' }, field('A text in the message, its topic, or its id', h('input', { type: 'search', name: 'search', value: wanted.search ?? '', placeholder: '4711, sensors/+/temperature, or .order == 4711', autocapitalize: 'none', spellcheck: 'false' }))),
-    h('div', { class: 'needs-reader' }, field('Key', h('input', { name: 'key', value: wanted.key ?? '', placeholder: 'ORDER-4711', autocapitalize: 'none', spellcheck: 'false' }))),
-    periodFields('Received', wanted),
-    field('State', select('state', states, wanted.state ?? '')),
-    h('div', { class: 'go' }, h('button', { class: 'main' }, 'Search')));
+	const states = [['', 'any'], ...STATES.map((state) => [state, words(state)])];
+	const submit = (event) => {
+		event.preventDefault();
+		search(Object.fromEntries(new FormData(event.target)));
+	};
+	return h(
+		'form',
+		{ class: 'filters', role: 'search', 'aria-label': 'Messages', submit },
+		h(
+			'div',
+			{ class: 'wide' },
+			field(
+				'A text in the message, its topic, or its id',
+				h('input', {
+					type: 'search',
+					name: 'search',
+					value: wanted.search ?? '',
+					placeholder: '4711, sensors/+/temperature, or .order == 4711',
+					autocapitalize: 'none',
+					spellcheck: 'false',
+				}),
+			),
+		),
+		h(
+			'div',
+			{ class: 'needs-reader' },
+			field(
+				'Key',
+				h('input', {
+					name: 'key',
+					value: wanted.key ?? '',
+					placeholder: 'ORDER-4711',
+					autocapitalize: 'none',
+					spellcheck: 'false',
+				}),
+			),
+		),
+		periodFields('Received', wanted),
+		field('State', select('state', states, wanted.state ?? '')),
+		h('div', { class: 'go' }, h('button', { class: 'main' }, 'Search')),
+	);
 }
 
 /** Shows the results. A search that has not changed runs again. */
 export function search(wanted) {
-  const set = Object.entries(wanted).map(([name, value]) => [name, value.trim()]).filter(([, value]) => value !== '');
-  const next = `#/messages?${new URLSearchParams(set)}`;
-  if (next === location.hash) dispatchEvent(new Event('hashchange'));
-  else location.hash = next;
+	const set = Object.entries(wanted)
+		.map(([name, value]) => [name, value.trim()])
+		.filter(([, value]) => value !== '');
+	const next = `#/messages?${new URLSearchParams(set)}`;
+	if (next === location.hash) dispatchEvent(new Event('hashchange'));
+	else location.hash = next;
 }

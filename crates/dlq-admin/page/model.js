@@ -20,29 +20,31 @@ export const total = (items, pick) => items.reduce((sum, item) => sum + (pick(it
 
 /** Groups `items` by a key, in the order of their first appearance. */
 export function groups(items, key) {
-  const found = new Map();
-  for (const item of items) {
-    const name = key(item);
-    if (!found.has(name)) found.set(name, []);
-    found.get(name).push(item);
-  }
-  return found;
+	const found = new Map();
+	for (const item of items) {
+		const name = key(item);
+		if (!found.has(name)) found.set(name, []);
+		found.get(name).push(item);
+	}
+	return found;
 }
 
 /** The sums of some bindings. The rates are undefined in the first seconds of a bridge. */
 export function sums(bindings) {
-  const hasRates = bindings.some((binding) => binding.rates);
-  // The bindings of a route receive the same messages, so these count once.
-  const routes = [...groups(bindings, (binding) => binding.route).values()];
-  return {
-    received: hasRates ? total(routes, (own) => Math.max(...own.map((binding) => binding.rates?.received ?? 0))) : undefined,
-    delivered: hasRates ? total(bindings, (binding) => binding.rates?.delivered) : undefined,
-    queued: total(bindings, (binding) => binding.queue.entries),
-    bytes: total(bindings, (binding) => binding.queue.bytes),
-    oldest: bindings.reduce((most, binding) => Math.max(most, binding.oldest_seconds), 0),
-    deferred: total(bindings, (binding) => binding.deferred.entries),
-    dead: total(bindings, (binding) => binding.dead_letters.entries),
-  };
+	const hasRates = bindings.some((binding) => binding.rates);
+	// The bindings of a route receive the same messages, so these count once.
+	const routes = [...groups(bindings, (binding) => binding.route).values()];
+	return {
+		received: hasRates
+			? total(routes, (own) => Math.max(...own.map((binding) => binding.rates?.received ?? 0)))
+			: undefined,
+		delivered: hasRates ? total(bindings, (binding) => binding.rates?.delivered) : undefined,
+		queued: total(bindings, (binding) => binding.queue.entries),
+		bytes: total(bindings, (binding) => binding.queue.bytes),
+		oldest: bindings.reduce((most, binding) => Math.max(most, binding.oldest_seconds), 0),
+		deferred: total(bindings, (binding) => binding.deferred.entries),
+		dead: total(bindings, (binding) => binding.dead_letters.entries),
+	};
 }
 
 /** A session can be a source and a destination. A condition that names bindings is about one of these
@@ -52,39 +54,51 @@ const isAtDestination = (condition) => !isAtSource(condition) && condition.bindi
 
 /** For each name that `names` returns for a condition, the most severe of these conditions. */
 function worstByName(conditions, names) {
-  const worst = new Map();
-  for (const condition of conditions) {
-    for (const name of names(condition)) worst.set(name, worse(worst.get(name), condition));
-  }
-  return worst;
+	const worst = new Map();
+	for (const condition of conditions) {
+		for (const name of names(condition)) worst.set(name, worse(worst.get(name), condition));
+	}
+	return worst;
 }
 
 /** `condition` is always the most severe condition of a part, if it has one. */
 export function join(conditions, routes, bindings, sessions) {
-  const ofRoute = worstByName(conditions, (one) => one.routes);
-  const ofIntake = worstByName(conditions.filter(isAtSource), (one) => one.routes);
-  const ofBinding = worstByName(conditions.filter((one) => !isAtSource(one)), (one) => one.bindings);
-  const ofSource = worstByName(conditions.filter((one) => !isAtDestination(one) && one.type !== 'route_silent'), (one) => one.sessions);
-  const ofDestination = worstByName(conditions.filter((one) => !isAtSource(one)), (one) => one.sessions);
-  const marked = bindings.map((binding) => ({ ...binding, condition: ofBinding.get(nameOf(binding)) }));
-  const byRoute = groups(marked, (binding) => binding.route);
-  return {
-    /** The condition of the whole bridge. */
-    condition: conditions.find((one) => one.sessions.length + one.routes.length + one.bindings.length === 0),
-    ofSource,
-    ofDestination,
-    bindings: marked,
-    routes: routes.map((route) => {
-      const own = byRoute.get(route.name) ?? [];
-      return {
-        ...route,
-        bindings: own,
-        destinations: [...new Set(own.map((binding) => binding.session))],
-        sums: sums(own),
-        sourceCondition: ofIntake.get(route.name),
-        condition: own.map((binding) => binding.condition).reduce(worse, ofRoute.get(route.name)),
-      };
-    }),
-    sessions: sessions.map((session) => ({ ...session, condition: worse(ofSource.get(session.name), ofDestination.get(session.name)) })),
-  };
+	const ofRoute = worstByName(conditions, (one) => one.routes);
+	const ofIntake = worstByName(conditions.filter(isAtSource), (one) => one.routes);
+	const ofBinding = worstByName(
+		conditions.filter((one) => !isAtSource(one)),
+		(one) => one.bindings,
+	);
+	const ofSource = worstByName(
+		conditions.filter((one) => !isAtDestination(one) && one.type !== 'route_silent'),
+		(one) => one.sessions,
+	);
+	const ofDestination = worstByName(
+		conditions.filter((one) => !isAtSource(one)),
+		(one) => one.sessions,
+	);
+	const marked = bindings.map((binding) => ({ ...binding, condition: ofBinding.get(nameOf(binding)) }));
+	const byRoute = groups(marked, (binding) => binding.route);
+	return {
+		/** The condition of the whole bridge. */
+		condition: conditions.find((one) => one.sessions.length + one.routes.length + one.bindings.length === 0),
+		ofSource,
+		ofDestination,
+		bindings: marked,
+		routes: routes.map((route) => {
+			const own = byRoute.get(route.name) ?? [];
+			return {
+				...route,
+				bindings: own,
+				destinations: [...new Set(own.map((binding) => binding.session))],
+				sums: sums(own),
+				sourceCondition: ofIntake.get(route.name),
+				condition: own.map((binding) => binding.condition).reduce(worse, ofRoute.get(route.name)),
+			};
+		}),
+		sessions: sessions.map((session) => ({
+			...session,
+			condition: worse(ofSource.get(session.name), ofDestination.get(session.name)),
+		})),
+	};
 }

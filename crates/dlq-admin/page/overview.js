@@ -19,36 +19,61 @@ const PACE_PER_BINDING = 5;
 const items = async (what) => (await get(`/api/v1/${what}`)).items;
 
 export function overview(hash) {
-  const list = routes(new URLSearchParams(hash ?? '').get('filter') ?? '');
-  const [health, picture, sums, links, others, happened] = [conditions(list.select), flow(list.select), totals(), sessions(), replicas(), events()];
-  const raised = alarms();
-  const rest = h('div', { class: 'overview', hidden: true }, raised.root, h('div', { class: 'picture' }, picture.root, sums.root), list.root, others.root, links.root, happened.root);
-  const watch = setInterval(health.check, 1000);
-  const root = h('section', { left: () => clearInterval(watch) }, h('h1', { class: 'unseen' }, 'Overview'), health.root, rest);
-  let turns = 0;
-  /** The latest lists, when they were requested, and the types of the conditions then. */
-  let known;
+	const list = routes(new URLSearchParams(hash ?? '').get('filter') ?? '');
+	const [health, picture, sums, links, others, happened] = [
+		conditions(list.select),
+		flow(list.select),
+		totals(),
+		sessions(),
+		replicas(),
+		events(),
+	];
+	const raised = alarms();
+	const rest = h(
+		'div',
+		{ class: 'overview', hidden: true },
+		raised.root,
+		h('div', { class: 'picture' }, picture.root, sums.root),
+		list.root,
+		others.root,
+		links.root,
+		happened.root,
+	);
+	const watch = setInterval(health.check, 1000);
+	const root = h(
+		'section',
+		{ left: () => clearInterval(watch) },
+		h('h1', { class: 'unseen' }, 'Overview'),
+		health.root,
+		rest,
+	);
+	let turns = 0;
+	/** The latest lists, when they were requested, and the types of the conditions then. */
+	let known;
 
-  async function refresh(bridge, hasChanged) {
-    turns += 1;
-    const [turn, asked] = [turns, Date.now()];
-    const reported = await items('conditions');
-    if (turn !== turns) return;
-    health.show(reported, bridge, asked);
-    const types = String([...new Set(reported.map((condition) => condition.type))]);
-    if (hasChanged || known?.types !== types || asked - known.asked >= bridge.bindings * PACE_PER_BINDING) {
-      const lists = await Promise.all(['replicas?all=true', 'routes', 'bindings', 'sessions'].map(items));
-      if (turn !== turns) return;
-      known = { lists, asked, types };
-    }
-    const [members, ...own] = known.lists;
-    const model = join(reported, ...own);
-    for (const part of [picture, list, links]) part.show(model);
-    raised.show(bridge);
-    others.show(members);
-    sums.show(model.bindings, members.filter((member) => !member.is_self));
-    rest.hidden = false;
-    await Promise.all([sums.refresh(), happened.refresh()]);
-  }
-  return { root, title: 'Overview', refresh, outdated: health.outdated };
+	async function refresh(bridge, hasChanged) {
+		turns += 1;
+		const [turn, asked] = [turns, Date.now()];
+		const reported = await items('conditions');
+		if (turn !== turns) return;
+		health.show(reported, bridge, asked);
+		const types = String([...new Set(reported.map((condition) => condition.type))]);
+		if (hasChanged || known?.types !== types || asked - known.asked >= bridge.bindings * PACE_PER_BINDING) {
+			const lists = await Promise.all(['replicas?all=true', 'routes', 'bindings', 'sessions'].map(items));
+			if (turn !== turns) return;
+			known = { lists, asked, types };
+		}
+		const [members, ...own] = known.lists;
+		const model = join(reported, ...own);
+		for (const part of [picture, list, links]) part.show(model);
+		raised.show(bridge);
+		others.show(members);
+		sums.show(
+			model.bindings,
+			members.filter((member) => !member.is_self),
+		);
+		rest.hidden = false;
+		await Promise.all([sums.refresh(), happened.refresh()]);
+	}
+	return { root, title: 'Overview', refresh, outdated: health.outdated };
 }

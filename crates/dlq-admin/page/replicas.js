@@ -10,32 +10,70 @@ const NAMED = 3;
 
 /** The section. It is hidden unless replicas share their store. */
 export function replicas() {
-  const body = h('tbody', {});
-  const root = h('div', { class: 'part', hidden: true }, h('div', { class: 'part-head' }, h('h2', {}, 'Replicas')),
-    table('Bindings of all replicas', [['Replica'], ['Role'], ['Bindings'], ...NUMBERS.map((title) => [title, 'num'])], body));
-  const show = (items) => {
-    root.hidden = items.length === 0;
-    keyed(body, items.map((item, place) => ({ ...item, place })), (replica) => `${replica.place} ${replica.name} ${replica.is_self}`, make, update);
-  };
-  return { root, show };
+	const body = h('tbody', {});
+	const root = h(
+		'div',
+		{ class: 'part', hidden: true },
+		h('div', { class: 'part-head' }, h('h2', {}, 'Replicas')),
+		table(
+			'Bindings of all replicas',
+			[['Replica'], ['Role'], ['Bindings'], ...NUMBERS.map((title) => [title, 'num'])],
+			body,
+		),
+	);
+	const show = (items) => {
+		root.hidden = items.length === 0;
+		keyed(
+			body,
+			items.map((item, place) => ({ ...item, place })),
+			(replica) => `${replica.place} ${replica.name} ${replica.is_self}`,
+			make,
+			update,
+		);
+	};
+	return { root, show };
 }
 
 function make(replica) {
-  return h('tr', {}, h('th', { scope: 'row' }, h('b', {}, visible(replica.name)), replica.is_self && h('span', { class: 'muted' }, ' (this one)')),
-    cell('Role', ''), cell('Bindings', ''), NUMBERS.map((label) => cell(label, 'num')));
+	return h(
+		'tr',
+		{},
+		h(
+			'th',
+			{ scope: 'row' },
+			h('b', {}, visible(replica.name)),
+			replica.is_self && h('span', { class: 'muted' }, ' (this one)'),
+		),
+		cell('Role', ''),
+		cell('Bindings', ''),
+		NUMBERS.map((label) => cell(label, 'num')),
+	);
 }
 
 function update(row, replica) {
-  const [, role, states, ...rest] = row.children;
-  say(role, visible(replica.role ?? '–'));
-  keyed(states, [...groups(replica.bindings, (binding) => binding.state)], ([state]) => state, () => h('div', {}, h('span', {}), ' ', h('span', { class: 'muted' })), (element, [state, bindings]) => {
-    // Any other state is the type of a critical condition.
-    showPill(element.firstChild, STATES[state] ?? 'bad', `${number(bindings.length)} ${words(state)}`);
-    say(element.lastChild, state === 'live' ? '' : `${bindings.slice(0, NAMED).map(nameOf).join(', ')}${bindings.length > NAMED ? ', …' : ''}`);
-  });
-  const { received, delivered, queued, deferred, dead } = sums(replica.bindings);
-  [rate(received), rate(delivered), number(queued), number(deferred), number(dead), ago(replica.seen)].forEach((text, place) => {
-    say(rest[place], text);
-    rest[place].classList.toggle('nothing', text === '0' || text === '–');
-  });
+	const [, role, states, ...rest] = row.children;
+	say(role, visible(replica.role ?? '–'));
+	keyed(
+		states,
+		[...groups(replica.bindings, (binding) => binding.state)],
+		([state]) => state,
+		() => h('div', {}, h('span', {}), ' ', h('span', { class: 'muted' })),
+		(element, [state, bindings]) => {
+			// Any other state is the type of a critical condition.
+			showPill(element.firstChild, STATES[state] ?? 'bad', `${number(bindings.length)} ${words(state)}`);
+			say(
+				element.lastChild,
+				state === 'live'
+					? ''
+					: `${bindings.slice(0, NAMED).map(nameOf).join(', ')}${bindings.length > NAMED ? ', …' : ''}`,
+			);
+		},
+	);
+	const { received, delivered, queued, deferred, dead } = sums(replica.bindings);
+	[rate(received), rate(delivered), number(queued), number(deferred), number(dead), ago(replica.seen)].forEach(
+		(text, place) => {
+			say(rest[place], text);
+			rest[place].classList.toggle('nothing', text === '0' || text === '–');
+		},
+	);
 }

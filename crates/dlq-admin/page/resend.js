@@ -9,122 +9,185 @@ import { nameOf } from './model.js';
 
 /** How often the dialog asks for the progress of its job, in milliseconds. */
 const PACE = 500;
-const SPLIT = 'If a step splits a message, the parts that were delivered come again. The dead letters stay: delete them afterwards, or they can be sent once more.';
+const SPLIT =
+	'If a step splits a message, the parts that were delivered come again. The dead letters stay: delete them afterwards, or they can be sent once more.';
 
 /** What the steps have made of an original for one of its messages; undefined if the message has no result.
     `result` is set only if its digest is that of the message. `hasChanged` says that the present steps give
     something else, and `preview` is what they give. */
 export function resultOf(original, message) {
-  const digest = message.payload_b3sum_start;
-  if (!digest || ['dropped', 'merged'].includes(message.state) || message.reason === 'step_failed') return undefined;
-  const preview = original.bindings?.find((one) => nameOf(one) === nameOf(message));
-  const same = preview?.results.find((one) => one.payload_b3sum_start === digest);
-  return { preview, result: digest === original.payload_b3sum_start ? original : same, hasChanged: Boolean(preview?.is_exact && !same) };
+	const digest = message.payload_b3sum_start;
+	if (!digest || ['dropped', 'merged'].includes(message.state) || message.reason === 'step_failed') return undefined;
+	const preview = original.bindings?.find((one) => nameOf(one) === nameOf(message));
+	const same = preview?.results.find((one) => one.payload_b3sum_start === digest);
+	return {
+		preview,
+		result: digest === original.payload_b3sum_start ? original : same,
+		hasChanged: Boolean(preview?.is_exact && !same),
+	};
 }
 
 /** Counts, asks for confirmation, starts the job and follows it. Returns false when it is closed, because a
     resend removes no dead letter. `bindings` has the names from which the user chooses; without it, these
     are all bindings. `request` selects the messages. `why` says why this is a resend, and `instead` opens a redrive. */
 export function askResend(bindings, request, { why = '', instead } = {}) {
-  let resolve;
-  const promise = new Promise((given) => { resolve = given; });
-  const close = () => dialog.close();
-  const dialog = h('dialog', { 'aria-labelledby': 'ask-title', class: 'ask', close: () => {
-    dialog.remove();
-    resolve(false);
-  } });
-  const binding = select('resend-binding', bindings?.map((name) => [name, name]) ?? [['', 'choose one']], undefined, { change: count });
-  const rate = h('input', { type: 'number', name: 'resend-rate', min: 1, max: 1_000_000, placeholder: 'no limit' });
-  const said = h('div', { class: 'notice', role: 'status', hidden: true });
-  const again = h('button', { type: 'button', hidden: true, click: count }, 'Count again');
-  const send = h('button', { class: 'main', disabled: true }, 'Resend');
-  const other = instead && h('p', {}, h('button', { type: 'button', class: 'link', click: () => { close(); resolve(instead()); } }, 'Redrive them as they are instead'));
-  /** The request that selects the counted messages, and no later ones. */
-  let counted;
-  const tell = (kind, ...lines) => {
-    Object.assign(said, { className: `notice ${kind}`, hidden: false });
-    if (said.textContent !== lines.join('')) said.replaceChildren(...lines.map((line) => h('p', {}, visible(localTimes(line)))));
-  };
+	let resolve;
+	const promise = new Promise((given) => {
+		resolve = given;
+	});
+	const close = () => dialog.close();
+	const dialog = h('dialog', {
+		'aria-labelledby': 'ask-title',
+		class: 'ask',
+		close: () => {
+			dialog.remove();
+			resolve(false);
+		},
+	});
+	const binding = select('resend-binding', bindings?.map((name) => [name, name]) ?? [['', 'choose one']], undefined, {
+		change: count,
+	});
+	const rate = h('input', { type: 'number', name: 'resend-rate', min: 1, max: 1_000_000, placeholder: 'no limit' });
+	const said = h('div', { class: 'notice', role: 'status', hidden: true });
+	const again = h('button', { type: 'button', hidden: true, click: count }, 'Count again');
+	const send = h('button', { class: 'main', disabled: true }, 'Resend');
+	const other =
+		instead &&
+		h(
+			'p',
+			{},
+			h(
+				'button',
+				{
+					type: 'button',
+					class: 'link',
+					click: () => {
+						close();
+						resolve(instead());
+					},
+				},
+				'Redrive them as they are instead',
+			),
+		);
+	/** The request that selects the counted messages, and no later ones. */
+	let counted;
+	const tell = (kind, ...lines) => {
+		Object.assign(said, { className: `notice ${kind}`, hidden: false });
+		if (said.textContent !== lines.join(''))
+			said.replaceChildren(...lines.map((line) => h('p', {}, visible(localTimes(line)))));
+	};
 
-  /** Starts a job, and returns it when it has ended or the dialog is closed. */
-  async function run(body, ...hints) {
-    [send.disabled, binding.disabled, again.hidden] = [true, true, true];
-    let job = await post(`/api/v1/bindings/${binding.value}/resend`, { ...body, confirm: true }, { within: 60 });
-    while (job.state === 'running' && dialog.isConnected) {
-      tell('', progress(job), ...hints);
-      await new Promise((wake) => { setTimeout(wake, PACE); });
-      job = await get(`/api/v1/jobs/${encodeURIComponent(job.id)}`);
-    }
-    const isBad = job.state !== 'done' || job.outcomes.refused > 0 || Object.keys(job.failed).length > 0;
-    tell(isBad ? 'bad' : '', progress(job), ...job.notes);
-    if (dialog.isConnected) announce(progress(job));
-    return job;
-  }
+	/** Starts a job, and returns it when it has ended or the dialog is closed. */
+	async function run(body, ...hints) {
+		[send.disabled, binding.disabled, again.hidden] = [true, true, true];
+		let job = await post(`/api/v1/bindings/${binding.value}/resend`, { ...body, confirm: true }, { within: 60 });
+		while (job.state === 'running' && dialog.isConnected) {
+			tell('', progress(job), ...hints);
+			await new Promise((wake) => {
+				setTimeout(wake, PACE);
+			});
+			job = await get(`/api/v1/jobs/${encodeURIComponent(job.id)}`);
+		}
+		const isBad = job.state !== 'done' || job.outcomes.refused > 0 || Object.keys(job.failed).length > 0;
+		tell(isBad ? 'bad' : '', progress(job), ...job.notes);
+		if (dialog.isConnected) announce(progress(job));
+		return job;
+	}
 
-  async function count() {
-    send.disabled = true;
-    say(send, 'Resend');
-    if (binding.value === '') return;
-    try {
-      const job = await run({ ...request, dry_run: true });
-      if (job.state === 'running') await post(`/api/v1/jobs/${encodeURIComponent(job.id)}/cancel`);
-      if (job.state === 'done' && job.outcomes.queued > 0) {
-        counted = { ...request, counted_at: job.started };
-        say(send, `Resend ${many(job.outcomes.queued, 'message')}`);
-        send.disabled = false;
-      }
-    } catch (problem) {
-      tell('bad', problem.message);
-    }
-    [binding.disabled, again.hidden] = [false, !send.disabled];
-  }
+	async function count() {
+		send.disabled = true;
+		say(send, 'Resend');
+		if (binding.value === '') return;
+		try {
+			const job = await run({ ...request, dry_run: true });
+			if (job.state === 'running') await post(`/api/v1/jobs/${encodeURIComponent(job.id)}/cancel`);
+			if (job.state === 'done' && job.outcomes.queued > 0) {
+				counted = { ...request, counted_at: job.started };
+				say(send, `Resend ${many(job.outcomes.queued, 'message')}`);
+				send.disabled = false;
+			}
+		} catch (problem) {
+			tell('bad', problem.message);
+		}
+		[binding.disabled, again.hidden] = [false, !send.disabled];
+	}
 
-  /** The button stays disabled, so that a second click does not send the messages a second time. */
-  async function submit(event) {
-    event.preventDefault();
-    if (other) other.hidden = true;
-    try {
-      await run({ ...counted, rate: Number(rate.value) || undefined }, 'The job continues when you close this. The view Jobs can cancel it.');
-    } catch (problem) {
-      const isRefused = [409, 422, 429].includes(problem.status);
-      tell('bad', isRefused ? problem.message : `${problem.message}. The job may run anyway: see the view Jobs.`);
-      again.hidden = !isRefused;
-    }
-  }
+	/** The button stays disabled, so that a second click does not send the messages a second time. */
+	async function submit(event) {
+		event.preventDefault();
+		if (other) other.hidden = true;
+		try {
+			await run(
+				{ ...counted, rate: Number(rate.value) || undefined },
+				'The job continues when you close this. The view Jobs can cancel it.',
+			);
+		} catch (problem) {
+			const isRefused = [409, 422, 429].includes(problem.status);
+			tell('bad', isRefused ? problem.message : `${problem.message}. The job may run anyway: see the view Jobs.`);
+			again.hidden = !isRefused;
+		}
+	}
 
-  async function offerBindings() {
-    try {
-      const { items } = await get('/api/v1/bindings');
-      binding.append(...items.map(nameOf).map((name) => h('option', { value: name, selected: items.length === 1 }, name)));
-      await count();
-    } catch (problem) {
-      tell('bad', problem.message);
-    }
-  }
+	async function offerBindings() {
+		try {
+			const { items } = await get('/api/v1/bindings');
+			binding.append(
+				...items.map(nameOf).map((name) => h('option', { value: name, selected: items.length === 1 }, name)),
+			);
+			await count();
+		} catch (problem) {
+			tell('bad', problem.message);
+		}
+	}
 
-  const ofLetters = request.dead_letters || request.dead_letter_ids || request.filter?.state === 'dead_letter';
-  dialog.append(h('form', { method: 'dialog', submit }, h('h2', { id: 'ask-title' }, 'Resend from the archive?'),
-    h('p', {}, `${why} The originals go through the present steps, and only to this binding. A newer retained message is not replaced.`),
-    which(request), ofLetters && h('p', { class: 'notice warn' }, SPLIT),
-    field('Binding', binding), field('Messages per second', rate), said, other,
-    h('div', { class: 'buttons' }, h('button', { type: 'button', click: close }, 'Close'), again, send)));
-  document.body.append(dialog);
-  dialog.showModal();
-  if (bindings) count();
-  else offerBindings();
-  return promise;
+	const ofLetters = request.dead_letters || request.dead_letter_ids || request.filter?.state === 'dead_letter';
+	dialog.append(
+		h(
+			'form',
+			{ method: 'dialog', submit },
+			h('h2', { id: 'ask-title' }, 'Resend from the archive?'),
+			h(
+				'p',
+				{},
+				`${why} The originals go through the present steps, and only to this binding. A newer retained message is not replaced.`,
+			),
+			which(request),
+			ofLetters && h('p', { class: 'notice warn' }, SPLIT),
+			field('Binding', binding),
+			field('Messages per second', rate),
+			said,
+			other,
+			h('div', { class: 'buttons' }, h('button', { type: 'button', click: close }, 'Close'), again, send),
+		),
+	);
+	document.body.append(dialog);
+	dialog.showModal();
+	if (bindings) count();
+	else offerBindings();
+	return promise;
 }
 
 function which({ filter, dead_letters: letters, dead_letter_ids: ids }) {
-  const parts = Object.entries({ ...filter, ...letters, dead_letter: ids?.join(', ') }).filter(([, value]) => value);
-  if (parts.length === 0) return h('p', { class: 'notice warn' }, 'This resends all archived messages that the route takes.');
-  return h('dl', { class: 'facts small-print' }, parts.map(([name, value]) => [h('dt', {}, words(name)), h('dd', {}, h('code', {}, visible(localTimes(value))))]));
+	const parts = Object.entries({ ...filter, ...letters, dead_letter: ids?.join(', ') }).filter(([, value]) => value);
+	if (parts.length === 0)
+		return h('p', { class: 'notice warn' }, 'This resends all archived messages that the route takes.');
+	return h(
+		'dl',
+		{ class: 'facts small-print' },
+		parts.map(([name, value]) => [h('dt', {}, words(name)), h('dd', {}, h('code', {}, visible(localTimes(value))))]),
+	);
 }
 
 function progress(job) {
-  const { gaps, ...others } = job.failed;
-  const failed = Object.entries(others).map(([why, count]) => `, ${number(count)} ${words(why)}`).join('');
-  const state = { running: job.dry_run ? 'Counting' : 'So far', done: job.dry_run ? 'Counted' : 'Done' }[job.state] ?? `The job is ${job.state}`;
-  const result = job.dry_run ? `${many(job.outcomes.queued, 'message')} would be sent` : outcomes(job) || 'nothing was sent';
-  return `${state}: ${many(job.matched, 'original')} found; ${result}${failed}.${gaps ? ` More may be missing in ${many(gaps, 'gap')}.` : ''}`;
+	const { gaps, ...others } = job.failed;
+	const failed = Object.entries(others)
+		.map(([why, count]) => `, ${number(count)} ${words(why)}`)
+		.join('');
+	const state =
+		{ running: job.dry_run ? 'Counting' : 'So far', done: job.dry_run ? 'Counted' : 'Done' }[job.state] ??
+		`The job is ${job.state}`;
+	const result = job.dry_run
+		? `${many(job.outcomes.queued, 'message')} would be sent`
+		: outcomes(job) || 'nothing was sent';
+	return `${state}: ${many(job.matched, 'original')} found; ${result}${failed}.${gaps ? ` More may be missing in ${many(gaps, 'gap')}.` : ''}`;
 }

@@ -11,204 +11,322 @@ const FEW = 3;
 /** The number of rows that a part of the list has at first, and that a click adds. */
 const [FIRST, MORE] = [5, 25];
 /** The title of each column with numbers, and the word that follows the number on a phone. */
-const NUMBERS = [['In/s', 'in/s'], ['Out/s', 'out/s'], ['Queued', 'queued'], ['Oldest', 'oldest'], ['Deferred', 'deferred'], ['Dead letters', 'dead']];
+const NUMBERS = [
+	['In/s', 'in/s'],
+	['Out/s', 'out/s'],
+	['Queued', 'queued'],
+	['Oldest', 'oldest'],
+	['Deferred', 'deferred'],
+	['Dead letters', 'dead'],
+];
 const COLUMNS = [['Route'], ['State'], ...NUMBERS.map(([title]) => [title, 'num']), ['Last received', 'num']];
 
 /** `filter` is the text in the filter field at first. */
 export function routes(filter) {
-  const input = h('input', { type: 'search', name: 'filter', value: filter, 'aria-label': 'Filter the routes by name, topic, session or state', placeholder: 'Filter by name, topic or session', autocapitalize: 'none', autocomplete: 'off', spellcheck: 'false', input: filtered });
-  const heading = h('h2', { tabindex: '-1' }, 'Routes and their bindings');
-  const count = h('p', { class: 'muted', role: 'status' });
-  const chip = h('button', { type: 'button', class: 'chip', hidden: true, click: () => select() }, h('span', {}));
-  const said = h('p', { class: 'notice bad', role: 'alert', hidden: true });
-  const list = table('Routes', COLUMNS);
-  list.classList.add('rows', 'routes');
-  const root = h('div', { class: 'part' }, h('div', { class: 'part-head' }, heading, count, chip, input), said, list);
-  /** The routes that the user has opened (true) or closed (false). */
-  const opened = new Map();
-  const limits = { marked: FIRST, healthy: undefined };
-  let model;
-  /** The names of the routes that a click on a condition or on a box has selected. */
-  let selected;
+	const input = h('input', {
+		type: 'search',
+		name: 'filter',
+		value: filter,
+		'aria-label': 'Filter the routes by name, topic, session or state',
+		placeholder: 'Filter by name, topic or session',
+		autocapitalize: 'none',
+		autocomplete: 'off',
+		spellcheck: 'false',
+		input: filtered,
+	});
+	const heading = h('h2', { tabindex: '-1' }, 'Routes and their bindings');
+	const count = h('p', { class: 'muted', role: 'status' });
+	const chip = h('button', { type: 'button', class: 'chip', hidden: true, click: () => select() }, h('span', {}));
+	const said = h('p', { class: 'notice bad', role: 'alert', hidden: true });
+	const list = table('Routes', COLUMNS);
+	list.classList.add('rows', 'routes');
+	const root = h('div', { class: 'part' }, h('div', { class: 'part-head' }, heading, count, chip, input), said, list);
+	/** The routes that the user has opened (true) or closed (false). */
+	const opened = new Map();
+	const limits = { marked: FIRST, healthy: undefined };
+	let model;
+	/** The names of the routes that a click on a condition or on a box has selected. */
+	let selected;
 
-  const isOpen = (route) => opened.get(route.name) ?? model.routes.length <= FEW;
+	const isOpen = (route) => opened.get(route.name) ?? model.routes.length <= FEW;
 
-  function filtered() {
-    history.replaceState(null, '', `#/${query({ filter: input.value.trim() })}`);
-    Object.assign(limits, { marked: FIRST, healthy: undefined });
-    if (model) display();
-  }
+	function filtered() {
+		history.replaceState(null, '', `#/${query({ filter: input.value.trim() })}`);
+		Object.assign(limits, { marked: FIRST, healthy: undefined });
+		if (model) display();
+	}
 
-  /** Shows only these routes. Without arguments, it shows all again. */
-  function select(label, names) {
-    selected = names && new Set(names);
-    chip.hidden = !selected;
-    say(chip.firstChild, label ?? '');
-    chip.setAttribute('aria-label', `Remove the filter: ${label}`);
-    if (names) input.value = '';
-    if (names?.length === 1) opened.set(names[0], true);
-    filtered();
-    heading.focus({ preventScroll: true });
-    if (names) root.scrollIntoView();
-  }
+	/** Shows only these routes. Without arguments, it shows all again. */
+	function select(label, names) {
+		selected = names && new Set(names);
+		chip.hidden = !selected;
+		say(chip.firstChild, label ?? '');
+		chip.setAttribute('aria-label', `Remove the filter: ${label}`);
+		if (names) input.value = '';
+		if (names?.length === 1) opened.set(names[0], true);
+		filtered();
+		heading.focus({ preventScroll: true });
+		if (names) root.scrollIntoView();
+	}
 
-  function display() {
-    const wanted = input.value.toLowerCase().split(/\s+/).filter(Boolean);
-    const isNarrowed = wanted.length > 0 || selected !== undefined;
-    const found = model.routes.filter((route) => (!selected || selected.has(route.name)) && matches(route, wanted));
-    say(count, isNarrowed ? `${number(found.length)} of ${number(model.routes.length)}` : number(found.length));
-    const marked = worstFirst(found.filter((route) => route.condition));
-    const healthy = found.filter((route) => !route.condition);
-    const limit = limits.healthy ?? (model.routes.length <= FEW || isNarrowed ? 2 * FIRST : 0);
-    // A route that is open or has the focus stays, also when its condition ends.
-    const focused = document.activeElement?.closest('tbody')?.dataset.key;
-    // The routes of one cause must not hide those of another.
-    const examples = new Set([...groups(marked, (route) => route.condition.type).values()].map(([route]) => route));
-    const part = (all, most) => all.filter((route, place) => place < most || opened.get(route.name) || route.name === focused || examples.has(route));
-    const [first, second] = [part(marked, limits.marked), part(healthy, limit)];
-    const more = (name, left, what, from) => left > 0 && { name: ` more ${name}`, text: `Show ${left > MORE ? `${MORE} more of ${number(left)}` : `${left} more`} ${what}`, click: () => { limits[name] = from + MORE; } };
-    // While the whole bridge has a critical condition, no route is known to be healthy.
-    const noun = rank(model.condition) === 0 ? 'route without a condition of its own' : 'healthy route';
-    const fold = healthy.length > 0 && model.routes.length > FEW && {
-      name: ' fold',
-      text: many(healthy.length, noun, noun.replace('route', 'routes').replace('its', 'their')),
-      expanded: limit > 0,
-      sums: sums(healthy.flatMap((route) => route.bindings)),
-      click: () => {
-        limits.healthy = limit > 0 ? 0 : MORE;
-        for (const route of healthy) opened.delete(route.name);
-      },
-    };
-    const rows = [
-      ...first, more('marked', marked.length - first.length, 'with a condition', limits.marked),
-      fold, ...second, limit > 0 && more('healthy', healthy.length - second.length, 'without a condition', limit),
-      found.length === 0 && { name: ' none', text: 'No route matches. Show all routes', click: () => { input.value = ''; select(); } },
-    ];
-    keyed(list.firstChild, rows.filter(Boolean), (row) => row.name, (row) => (row.click ? makeControl(row) : makeRoute(row)),
-      (body, row) => (row.click ? showControl(body, row) : showRoute(body, row)));
-  }
+	function display() {
+		const wanted = input.value.toLowerCase().split(/\s+/).filter(Boolean);
+		const isNarrowed = wanted.length > 0 || selected !== undefined;
+		const found = model.routes.filter((route) => (!selected || selected.has(route.name)) && matches(route, wanted));
+		say(count, isNarrowed ? `${number(found.length)} of ${number(model.routes.length)}` : number(found.length));
+		const marked = worstFirst(found.filter((route) => route.condition));
+		const healthy = found.filter((route) => !route.condition);
+		const limit = limits.healthy ?? (model.routes.length <= FEW || isNarrowed ? 2 * FIRST : 0);
+		// A route that is open or has the focus stays, also when its condition ends.
+		const focused = document.activeElement?.closest('tbody')?.dataset.key;
+		// The routes of one cause must not hide those of another.
+		const examples = new Set([...groups(marked, (route) => route.condition.type).values()].map(([route]) => route));
+		const part = (all, most) =>
+			all.filter(
+				(route, place) => place < most || opened.get(route.name) || route.name === focused || examples.has(route),
+			);
+		const [first, second] = [part(marked, limits.marked), part(healthy, limit)];
+		const more = (name, left, what, from) =>
+			left > 0 && {
+				name: ` more ${name}`,
+				text: `Show ${left > MORE ? `${MORE} more of ${number(left)}` : `${left} more`} ${what}`,
+				click: () => {
+					limits[name] = from + MORE;
+				},
+			};
+		// While the whole bridge has a critical condition, no route is known to be healthy.
+		const noun = rank(model.condition) === 0 ? 'route without a condition of its own' : 'healthy route';
+		const fold = healthy.length > 0 &&
+			model.routes.length > FEW && {
+				name: ' fold',
+				text: many(healthy.length, noun, noun.replace('route', 'routes').replace('its', 'their')),
+				expanded: limit > 0,
+				sums: sums(healthy.flatMap((route) => route.bindings)),
+				click: () => {
+					limits.healthy = limit > 0 ? 0 : MORE;
+					for (const route of healthy) opened.delete(route.name);
+				},
+			};
+		const rows = [
+			...first,
+			more('marked', marked.length - first.length, 'with a condition', limits.marked),
+			fold,
+			...second,
+			limit > 0 && more('healthy', healthy.length - second.length, 'without a condition', limit),
+			found.length === 0 && {
+				name: ' none',
+				text: 'No route matches. Show all routes',
+				click: () => {
+					input.value = '';
+					select();
+				},
+			},
+		];
+		keyed(
+			list.firstChild,
+			rows.filter(Boolean),
+			(row) => row.name,
+			(row) => (row.click ? makeControl(row) : makeRoute(row)),
+			(body, row) => (row.click ? showControl(body, row) : showRoute(body, row)),
+		);
+	}
 
-  function makeControl(row) {
-    const button = h('button', { type: 'button', class: row.sums ? 'toggle' : 'link' });
-    const cells = row.sums ? [h('th', { scope: 'row', colspan: 2 }, button), numberCells(), h('td', { class: 'wide-cell' })] : h('td', { colspan: COLUMNS.length }, button);
-    return h('tbody', { class: row.sums ? 'fold' : 'more' }, h('tr', {}, cells));
-  }
+	function makeControl(row) {
+		const button = h('button', { type: 'button', class: row.sums ? 'toggle' : 'link' });
+		const cells = row.sums
+			? [h('th', { scope: 'row', colspan: 2 }, button), numberCells(), h('td', { class: 'wide-cell' })]
+			: h('td', { colspan: COLUMNS.length }, button);
+		return h('tbody', { class: row.sums ? 'fold' : 'more' }, h('tr', {}, cells));
+	}
 
-  function showControl(body, row) {
-    const button = body.querySelector('button');
-    say(button, row.text);
-    button.onclick = () => {
-      row.click();
-      display();
-    };
-    if (!row.sums) return;
-    button.setAttribute('aria-expanded', String(row.expanded));
-    showNumbers(body.firstChild, row.sums);
-  }
+	function showControl(body, row) {
+		const button = body.querySelector('button');
+		say(button, row.text);
+		button.onclick = () => {
+			row.click();
+			display();
+		};
+		if (!row.sums) return;
+		button.setAttribute('aria-expanded', String(row.expanded));
+		showNumbers(body.firstChild, row.sums);
+	}
 
-  function makeRoute(route) {
-    const toggle = h('button', { type: 'button', class: 'toggle', click: () => {
-      opened.set(route.name, !isOpen(route));
-      display();
-    } }, route.name);
-    return h('tbody', { class: 'route' }, h('tr', {},
-      h('th', { scope: 'row' }, toggle, ' ', h('span', { class: 'ends' })), h('td', { class: 'state' }), numberCells(), cell('Last received', 'num last', h('time', {}))));
-  }
+	function makeRoute(route) {
+		const toggle = h(
+			'button',
+			{
+				type: 'button',
+				class: 'toggle',
+				click: () => {
+					opened.set(route.name, !isOpen(route));
+					display();
+				},
+			},
+			route.name,
+		);
+		return h(
+			'tbody',
+			{ class: 'route' },
+			h(
+				'tr',
+				{},
+				h('th', { scope: 'row' }, toggle, ' ', h('span', { class: 'ends' })),
+				h('td', { class: 'state' }),
+				numberCells(),
+				cell('Last received', 'num last', h('time', {})),
+			),
+		);
+	}
 
-  function showRoute(body, route) {
-    const row = body.firstChild;
-    row.querySelector('.toggle').setAttribute('aria-expanded', isOpen(route));
-    const to = route.destinations.length > 3 ? many(route.destinations.length, 'destination') : route.destinations.join(', ');
-    say(row.querySelector('.ends'), `${route.session} → ${to}`);
-    const state = route.bindings.find((binding) => binding.state !== 'live')?.state ?? 'live';
-    showState(row, route.condition, route.condition?.type ?? state, model);
-    showNumbers(row, route.sums);
-    const time = row.querySelector('time');
-    say(time, route.last_received ? ago(route.last_received) : 'nothing yet');
-    time.title = route.last_received ? local(route.last_received) : 'nothing since the start of the bridge';
-    time.className = route.last_received ? '' : 'nothing';
-    // The key of the facts changes with them, so that a reload renews the row.
-    const facts = { key: ` ${JSON.stringify([route.topics, route.delivery, route.expect_every_seconds])}` };
-    keyed(body, isOpen(route) ? [facts, ...route.bindings] : [], (item) => item.key ?? `${item.binding} ${item.session} ${item.topic}`,
-      (item) => (item === facts ? makeFacts(route) : makeBinding(item, said)), (element, item) => item !== facts && showBinding(element, item, route, model));
-  }
+	function showRoute(body, route) {
+		const row = body.firstChild;
+		row.querySelector('.toggle').setAttribute('aria-expanded', isOpen(route));
+		const to =
+			route.destinations.length > 3 ? many(route.destinations.length, 'destination') : route.destinations.join(', ');
+		say(row.querySelector('.ends'), `${route.session} → ${to}`);
+		const state = route.bindings.find((binding) => binding.state !== 'live')?.state ?? 'live';
+		showState(row, route.condition, route.condition?.type ?? state, model);
+		showNumbers(row, route.sums);
+		const time = row.querySelector('time');
+		say(time, route.last_received ? ago(route.last_received) : 'nothing yet');
+		time.title = route.last_received ? local(route.last_received) : 'nothing since the start of the bridge';
+		time.className = route.last_received ? '' : 'nothing';
+		// The key of the facts changes with them, so that a reload renews the row.
+		const facts = { key: ` ${JSON.stringify([route.topics, route.delivery, route.expect_every_seconds])}` };
+		keyed(
+			body,
+			isOpen(route) ? [facts, ...route.bindings] : [],
+			(item) => item.key ?? `${item.binding} ${item.session} ${item.topic}`,
+			(item) => (item === facts ? makeFacts(route) : makeBinding(item, said)),
+			(element, item) => item !== facts && showBinding(element, item, route, model),
+		);
+	}
 
-  function show(latest) {
-    model = latest;
-    display();
-  }
-  return { root, show, select };
+	function show(latest) {
+		model = latest;
+		display();
+	}
+	return { root, show, select };
 }
 
 /** Whether each of the words is a part of a name, a topic or a state of the route. */
 function matches(route, wanted) {
-  if (wanted.length === 0) return true;
-  const bindings = route.bindings.flatMap((binding) => [nameOf(binding), binding.session, binding.topic, words(binding.state)]);
-  const text = [route.name, route.session, ...route.topics, words(route.condition?.type ?? ''), ...bindings].join('\n').toLowerCase();
-  return wanted.every((word) => text.includes(word));
+	if (wanted.length === 0) return true;
+	const bindings = route.bindings.flatMap((binding) => [
+		nameOf(binding),
+		binding.session,
+		binding.topic,
+		words(binding.state),
+	]);
+	const text = [route.name, route.session, ...route.topics, words(route.condition?.type ?? ''), ...bindings]
+		.join('\n')
+		.toLowerCase();
+	return wanted.every((word) => text.includes(word));
 }
 
 function makeFacts(route) {
-  const topics = route.topics.flatMap((topic, place) => [place > 0 && ', ', h('code', {}, visible(topic))]);
-  const expected = route.expect_every_seconds && ` · expects a message every ${duration(route.expect_every_seconds)}`;
-  return h('tr', { class: 'inner facts-row' }, h('td', { colspan: COLUMNS.length }, h('div', {},
-    h('span', { class: 'muted' }, 'takes ', topics, ` · ${words(route.delivery)}`, expected),
-    h('a', { href: `#/tail${query({ route: route.name })}`, 'aria-label': `Live tail of ${route.name}` }, 'Live tail'))));
+	const topics = route.topics.flatMap((topic, place) => [place > 0 && ', ', h('code', {}, visible(topic))]);
+	const expected = route.expect_every_seconds && ` · expects a message every ${duration(route.expect_every_seconds)}`;
+	return h(
+		'tr',
+		{ class: 'inner facts-row' },
+		h(
+			'td',
+			{ colspan: COLUMNS.length },
+			h(
+				'div',
+				{},
+				h('span', { class: 'muted' }, 'takes ', topics, ` · ${words(route.delivery)}`, expected),
+				h(
+					'a',
+					{ href: `#/tail${query({ route: route.name })}`, 'aria-label': `Live tail of ${route.name}` },
+					'Live tail',
+				),
+			),
+		),
+	);
 }
 
 function makeBinding(binding, said) {
-  const name = nameOf(binding);
-  const button = h('button', { type: 'button', class: 'small needs-operator', click: async () => {
-    const verb = button.dataset.verb;
-    try {
-      await post(`/api/v1/bindings/${name}/${verb}`);
-      said.hidden = true;
-      announce(verb === 'pause' ? `${name} is paused: its messages wait in the queue.` : `${name} sends messages again.`);
-      changed();
-    } catch (problem) {
-      say(said, `${name}: ${problem.message}`);
-      said.hidden = false;
-    }
-  } });
-  const cells = numberCells();
-  cells.at(-1).append(h('a', { href: `#/dead-letters${query({ route: binding.route, binding: binding.binding })}` }));
-  return h('tr', { class: 'inner' },
-    h('th', { scope: 'row' }, binding.binding, ' ', h('span', { class: 'ends' }, `→ ${binding.session} `, h('code', {}, visible(binding.topic))), h('span', { class: 'steps muted' })),
-    h('td', { class: 'state' }), cells, h('td', { class: 'acts' }, button));
+	const name = nameOf(binding);
+	const button = h('button', {
+		type: 'button',
+		class: 'small needs-operator',
+		click: async () => {
+			const verb = button.dataset.verb;
+			try {
+				await post(`/api/v1/bindings/${name}/${verb}`);
+				said.hidden = true;
+				announce(
+					verb === 'pause' ? `${name} is paused: its messages wait in the queue.` : `${name} sends messages again.`,
+				);
+				changed();
+			} catch (problem) {
+				say(said, `${name}: ${problem.message}`);
+				said.hidden = false;
+			}
+		},
+	});
+	const cells = numberCells();
+	cells.at(-1).append(h('a', { href: `#/dead-letters${query({ route: binding.route, binding: binding.binding })}` }));
+	return h(
+		'tr',
+		{ class: 'inner' },
+		h(
+			'th',
+			{ scope: 'row' },
+			binding.binding,
+			' ',
+			h('span', { class: 'ends' }, `→ ${binding.session} `, h('code', {}, visible(binding.topic))),
+			h('span', { class: 'steps muted' }),
+		),
+		h('td', { class: 'state' }),
+		cells,
+		h('td', { class: 'acts' }, button),
+	);
 }
 
 function showBinding(row, binding, route, model) {
-  const name = nameOf(binding);
-  const condition = worse(binding.condition, route.sourceCondition);
-  showState(row, condition, condition?.type ?? binding.state, model);
-  showNumbers(row, sums([binding]));
-  say(row.querySelector('.steps'), (binding.steps ?? []).map(stepText).join('\n'));
-  row.querySelector('a').setAttribute('aria-label', `${many(binding.dead_letters.entries, 'dead letter')} of ${name}`);
-  const button = row.querySelector('button');
-  button.dataset.verb = binding.paused ? 'resume' : 'pause';
-  say(button, binding.paused ? 'Resume' : 'Pause');
-  button.setAttribute('aria-label', `${button.textContent} ${name}`);
+	const name = nameOf(binding);
+	const condition = worse(binding.condition, route.sourceCondition);
+	showState(row, condition, condition?.type ?? binding.state, model);
+	showNumbers(row, sums([binding]));
+	say(row.querySelector('.steps'), (binding.steps ?? []).map(stepText).join('\n'));
+	row.querySelector('a').setAttribute('aria-label', `${many(binding.dead_letters.entries, 'dead letter')} of ${name}`);
+	const button = row.querySelector('button');
+	button.dataset.verb = binding.paused ? 'resume' : 'pause';
+	say(button, binding.paused ? 'Resume' : 'Pause');
+	button.setAttribute('aria-label', `${button.textContent} ${name}`);
 }
 
 /** What a step has done since the start. */
 function stepText(step) {
-  const counts = ['dropped', 'merged', 'added', 'failed'].filter((name) => step[name] > 0).map((name) => `${number(step[name])} ${name}`);
-  return [step.step, counts.join(', ')].filter(Boolean).join(': ');
+	const counts = ['dropped', 'merged', 'added', 'failed']
+		.filter((name) => step[name] > 0)
+		.map((name) => `${number(step[name])} ${name}`);
+	return [step.step, counts.join(', ')].filter(Boolean).join(': ');
 }
 
 /** Only a condition gives a row the colour of a problem. */
 function showState(row, condition, state, model) {
-  const calm = rank(model.condition) > 0 && ['good', 'busy'].includes(STATES[state]) ? STATES[state] : 'calm';
-  showPill(row.querySelector('.state'), condition ? kindOf(condition) : calm, words(state));
+	const calm = rank(model.condition) > 0 && ['good', 'busy'].includes(STATES[state]) ? STATES[state] : 'calm';
+	showPill(row.querySelector('.state'), condition ? kindOf(condition) : calm, words(state));
 }
 
 const numberCells = () => NUMBERS.map(([, unit]) => h('td', { class: 'num', 'data-unit': unit }));
 
 function showNumbers(row, { received, delivered, queued, bytes: size, oldest, deferred, dead }) {
-  const cells = row.querySelectorAll('[data-unit]');
-  [rate(received), rate(delivered), number(queued), queued > 0 ? duration(oldest) : '–', number(deferred), number(dead)].forEach((text, place) => {
-    say(cells[place].firstElementChild ?? cells[place], text);
-    cells[place].classList.toggle('nothing', text === '0' || text === '–');
-  });
-  cells[2].title = bytes(size);
+	const cells = row.querySelectorAll('[data-unit]');
+	[
+		rate(received),
+		rate(delivered),
+		number(queued),
+		queued > 0 ? duration(oldest) : '–',
+		number(deferred),
+		number(dead),
+	].forEach((text, place) => {
+		say(cells[place].firstElementChild ?? cells[place], text);
+		cells[place].classList.toggle('nothing', text === '0' || text === '–');
+	});
+	cells[2].title = bytes(size);
 }

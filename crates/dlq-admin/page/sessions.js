@@ -12,76 +12,117 @@ const SAID = 10_000;
 
 /** The button, and the element that shows the response of the bridge. */
 export function reconnectButton(session) {
-  const said = h('p', { class: 'said', role: 'status' });
-  let timer;
-  const button = h('button', { type: 'button', class: 'small needs-operator', 'aria-label': `Reconnect now: ${session}`, click: async () => {
-    clearTimeout(timer);
-    try {
-      const { summary } = await post(`/api/v1/sessions/${session}/reconnect`);
-      say(said, summary);
-      timer = setTimeout(() => say(said, ''), SAID);
-      changed();
-    } catch (problem) {
-      say(said, problem.detail || problem.message);
-    }
-  } }, 'Reconnect now');
-  return { button, said };
+	const said = h('p', { class: 'said', role: 'status' });
+	let timer;
+	const button = h(
+		'button',
+		{
+			type: 'button',
+			class: 'small needs-operator',
+			'aria-label': `Reconnect now: ${session}`,
+			click: async () => {
+				clearTimeout(timer);
+				try {
+					const { summary } = await post(`/api/v1/sessions/${session}/reconnect`);
+					say(said, summary);
+					timer = setTimeout(() => say(said, ''), SAID);
+					changed();
+				} catch (problem) {
+					say(said, problem.detail || problem.message);
+				}
+			},
+		},
+		'Reconnect now',
+	);
+	return { button, said };
 }
 
 export function sessions() {
-  const body = h('tbody', {});
-  const count = h('p', { class: 'muted' });
-  const more = h('button', { type: 'button', class: 'link', click: () => {
-    limit += MORE;
-    show(model);
-  } });
-  const foot = h('tbody', { class: 'more' }, h('tr', {}, h('td', { colspan: 5 }, more)));
-  const list = table('Sessions', [['Session'], ['Address'], ['Reads as'], ['Writes as'], ['Actions', 'unseen']], body, foot);
-  list.classList.add('rows', 'sessions');
-  const root = h('div', { class: 'part' }, h('div', { class: 'part-head' }, h('h2', {}, 'Sessions'), count), list);
-  let limit = FIRST;
-  let model;
+	const body = h('tbody', {});
+	const count = h('p', { class: 'muted' });
+	const more = h('button', {
+		type: 'button',
+		class: 'link',
+		click: () => {
+			limit += MORE;
+			show(model);
+		},
+	});
+	const foot = h('tbody', { class: 'more' }, h('tr', {}, h('td', { colspan: 5 }, more)));
+	const list = table(
+		'Sessions',
+		[['Session'], ['Address'], ['Reads as'], ['Writes as'], ['Actions', 'unseen']],
+		body,
+		foot,
+	);
+	list.classList.add('rows', 'sessions');
+	const root = h('div', { class: 'part' }, h('div', { class: 'part-head' }, h('h2', {}, 'Sessions'), count), list);
+	let limit = FIRST;
+	let model;
 
-  function show(latest) {
-    model = latest;
-    const focused = document.activeElement?.closest('tr')?.dataset.key;
-    const shown = worstFirst(model.sessions).filter((session, place) => place < limit || keyOf(session) === focused);
-    const left = model.sessions.length - shown.length;
-    say(count, number(model.sessions.length));
-    say(more, `Show ${left > MORE ? `${MORE} more of ${number(left)}` : `${left} more`}`);
-    foot.hidden = left === 0;
-    keyed(body, shown, keyOf, make, (row, session) => update(row, session, model));
-  }
-  return { root, show };
+	function show(latest) {
+		model = latest;
+		const focused = document.activeElement?.closest('tr')?.dataset.key;
+		const shown = worstFirst(model.sessions).filter((session, place) => place < limit || keyOf(session) === focused);
+		const left = model.sessions.length - shown.length;
+		say(count, number(model.sessions.length));
+		say(more, `Show ${left > MORE ? `${MORE} more of ${number(left)}` : `${left} more`}`);
+		foot.hidden = left === 0;
+		keyed(body, shown, keyOf, make, (row, session) => update(row, session, model));
+	}
+	return { root, show };
 }
 
 /** The key changes with the settings, so that a reload renews the row. */
 const keyOf = (session) => [session.name, session.brokers, session.protocol, session.mode].join(' ');
 
 function make(session) {
-  const { button, said } = reconnectButton(session.name);
-  const link = (label) => h('td', { class: 'link-state', 'data-side': label }, h('span', {}), ' ', h('code', {}));
-  return h('tr', {},
-    h('th', { scope: 'row' }, h('b', {}, session.name), ' ', h('span', { class: 'ends' }, [`${session.transport} ${session.protocol}`.trim(), session.mode].filter(Boolean).join(' · '))),
-    h('td', { class: 'address' }, session.brokers.map((url) => h('code', { class: 'block' }, visible(url)))),
-    link('reads'), link('writes'), h('td', { class: 'acts' }, button, said));
+	const { button, said } = reconnectButton(session.name);
+	const link = (label) => h('td', { class: 'link-state', 'data-side': label }, h('span', {}), ' ', h('code', {}));
+	return h(
+		'tr',
+		{},
+		h(
+			'th',
+			{ scope: 'row' },
+			h('b', {}, session.name),
+			' ',
+			h(
+				'span',
+				{ class: 'ends' },
+				[`${session.transport} ${session.protocol}`.trim(), session.mode].filter(Boolean).join(' · '),
+			),
+		),
+		h(
+			'td',
+			{ class: 'address' },
+			session.brokers.map((url) => h('code', { class: 'block' }, visible(url))),
+		),
+		link('reads'),
+		link('writes'),
+		h('td', { class: 'acts' }, button, said),
+	);
 }
 
 function update(row, session, { ofSource, ofDestination }) {
-  const cells = row.querySelectorAll('.link-state');
-  const isOneConnection = Boolean(session.source?.client_id) && session.source.client_id === session.destination?.client_id;
-  [[session.source, ofSource], [session.destination, ofDestination]].forEach(([link, conditions], place) => {
-    const [state, id] = cells[place].children;
-    // The outage of a connection for both directions is one condition, that of the source.
-    const condition = (isOneConnection && session.source.state === 'down' ? ofSource : conditions).get(session.name);
-    cells[place].classList.toggle('nothing', !link);
-    say(id, isOneConnection && place === 1 ? '(same connection)' : visible(link?.client_id ?? ''));
-    if (!link) return say(state, '–');
-    const isUp = link.state === 'connected' || link.state === 'subscribed';
-    if (isTrouble(condition)) showPill(state, kindOf(condition), sessionWords(condition));
-    else showPill(state, isUp ? 'good' : 'calm', link.state);
-  });
-  const isDown = session.source?.state === 'down' || session.destination?.state === 'down';
-  row.querySelector('button').hidden = !isDown;
-  if (!isDown) say(row.querySelector('.said'), '');
+	const cells = row.querySelectorAll('.link-state');
+	const isOneConnection =
+		Boolean(session.source?.client_id) && session.source.client_id === session.destination?.client_id;
+	[
+		[session.source, ofSource],
+		[session.destination, ofDestination],
+	].forEach(([link, conditions], place) => {
+		const [state, id] = cells[place].children;
+		// The outage of a connection for both directions is one condition, that of the source.
+		const condition = (isOneConnection && session.source.state === 'down' ? ofSource : conditions).get(session.name);
+		cells[place].classList.toggle('nothing', !link);
+		say(id, isOneConnection && place === 1 ? '(same connection)' : visible(link?.client_id ?? ''));
+		if (!link) return say(state, '–');
+		const isUp = link.state === 'connected' || link.state === 'subscribed';
+		if (isTrouble(condition)) showPill(state, kindOf(condition), sessionWords(condition));
+		else showPill(state, isUp ? 'good' : 'calm', link.state);
+	});
+	const isDown = session.source?.state === 'down' || session.destination?.state === 'down';
+	row.querySelector('button').hidden = !isDown;
+	if (!isDown) say(row.querySelector('.said'), '');
 }

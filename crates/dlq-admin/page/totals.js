@@ -10,60 +10,95 @@ const PACE = 30_000;
 const [WIDTH, HEIGHT] = [300, 40];
 /** The title of each tile, its field in the sums, its value in a point of the history, and its format. */
 const TILES = [
-  ['Received / s', 'received', (point) => point.received, rate],
-  ['Delivered / s', 'delivered', (point) => point.delivered, rate],
-  ['Queued', 'queued', (point) => point.queued, number],
-  ['Dead letters', 'dead', (point) => point.dead_letters, number],
+	['Received / s', 'received', (point) => point.received, rate],
+	['Delivered / s', 'delivered', (point) => point.delivered, rate],
+	['Queued', 'queued', (point) => point.queued, number],
+	['Dead letters', 'dead', (point) => point.dead_letters, number],
 ];
 
 export function totals() {
-  const tiles = TILES.map(([title]) => h('div', {}, h('dt', {}, title), h('dd', {}, h('b', {}), h('span', {}),
-    h('div', { class: 'graph' }, ['most', 'zero', 'first', 'last'].map((label) => h('small', { class: label, 'aria-hidden': 'true' })), svg('svg', { class: 'spark', viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: 'none', role: 'img', 'aria-label': `${title}: no curve yet` },
-      svg('title'), svg('path', { class: 'area' }), svg('path', { class: 'line' }))))));
-  const note = h('p', {});
-  const root = h('div', { class: 'card totals' }, h('dl', {}, tiles), note);
-  const notes = { replicas: '', curves: '' };
-  const sayNote = () => say(note, `${notes.replicas} ${notes.curves}`.trim());
-  let asked = 0;
+	const tiles = TILES.map(([title]) =>
+		h(
+			'div',
+			{},
+			h('dt', {}, title),
+			h(
+				'dd',
+				{},
+				h('b', {}),
+				h('span', {}),
+				h(
+					'div',
+					{ class: 'graph' },
+					['most', 'zero', 'first', 'last'].map((label) => h('small', { class: label, 'aria-hidden': 'true' })),
+					svg(
+						'svg',
+						{
+							class: 'spark',
+							viewBox: `0 0 ${WIDTH} ${HEIGHT}`,
+							preserveAspectRatio: 'none',
+							role: 'img',
+							'aria-label': `${title}: no curve yet`,
+						},
+						svg('title'),
+						svg('path', { class: 'area' }),
+						svg('path', { class: 'line' }),
+					),
+				),
+			),
+		),
+	);
+	const note = h('p', {});
+	const root = h('div', { class: 'card totals' }, h('dl', {}, tiles), note);
+	const notes = { replicas: '', curves: '' };
+	const sayNote = () => say(note, `${notes.replicas} ${notes.curves}`.trim());
+	let asked = 0;
 
-  /** The numbers count the bindings of the other replicas too. */
-  function show(bindings, replicas) {
-    const all = [bindings, ...replicas.map((replica) => replica.bindings)].map(sums);
-    const sum = (name) => (all[0][name] === undefined ? undefined : total(all, (one) => one[name]));
-    TILES.forEach(([, name, , text], place) => say(tiles[place].querySelector('b'), text(sum(name))));
-    say(tiles[2].querySelector('span'), [sum('queued') > 0 && bytes(sum('bytes')), sum('deferred') > 0 && `+ ${number(sum('deferred'))} deferred`].filter(Boolean).join(' '));
-    notes.replicas = replicas.length > 0 ? 'Numbers: all replicas. Flow and curves: this one.' : '';
-    sayNote();
-  }
+	/** The numbers count the bindings of the other replicas too. */
+	function show(bindings, replicas) {
+		const all = [bindings, ...replicas.map((replica) => replica.bindings)].map(sums);
+		const sum = (name) => (all[0][name] === undefined ? undefined : total(all, (one) => one[name]));
+		TILES.forEach(([, name, , text], place) => say(tiles[place].querySelector('b'), text(sum(name))));
+		say(
+			tiles[2].querySelector('span'),
+			[sum('queued') > 0 && bytes(sum('bytes')), sum('deferred') > 0 && `+ ${number(sum('deferred'))} deferred`]
+				.filter(Boolean)
+				.join(' '),
+		);
+		notes.replicas = replicas.length > 0 ? 'Numbers: all replicas. Flow and curves: this one.' : '';
+		sayNote();
+	}
 
-  async function refresh() {
-    if (Date.now() - asked < PACE) return;
-    const { points } = await get('/api/v1/history');
-    asked = Date.now();
-    root.classList.toggle('has-curves', points.length > 1);
-    if (points.length < 2) return;
-    notes.curves = `Curves: the last ${duration(secondsSince(points[0].at))}, times in ${zone()}`;
-    sayNote();
-    tiles.forEach((tile, place) => draw(tile.querySelector('.graph'), points, TILES[place]));
-  }
-  return { root, show, refresh };
+	async function refresh() {
+		if (Date.now() - asked < PACE) return;
+		const { points } = await get('/api/v1/history');
+		asked = Date.now();
+		root.classList.toggle('has-curves', points.length > 1);
+		if (points.length < 2) return;
+		notes.curves = `Curves: the last ${duration(secondsSince(points[0].at))}, times in ${zone()}`;
+		sayNote();
+		tiles.forEach((tile, place) => draw(tile.querySelector('.graph'), points, TILES[place]));
+	}
+	return { root, show, refresh };
 }
 
 /** The upper end of the vertical axis is the largest value. */
 function draw(graph, points, [name, , pick, text]) {
-  const values = points.map(pick);
-  const most = Math.max(...values);
-  const step = WIDTH / (points.length - 1);
-  const places = values.map((value, place) => `${(place * step).toFixed(1)} ${(HEIGHT * (1 - value / (most || 1))).toFixed(1)}`);
-  const line = `M${places.join('L')}`;
-  const [top, zero, first, last, element] = graph.children;
-  say(top, text(most || 1));
-  say(zero, 0);
-  say(first, clock(points[0].at).slice(0, 5));
-  say(last, clock(points.at(-1).at).slice(0, 5));
-  const [title, area, stroke] = element.children;
-  stroke.setAttribute('d', line);
-  area.setAttribute('d', `${line}L${WIDTH} ${HEIGHT}L0 ${HEIGHT}Z`);
-  say(title, `at most ${text(most)}`);
-  element.setAttribute('aria-label', `${name}: at most ${text(most)}`);
+	const values = points.map(pick);
+	const most = Math.max(...values);
+	const step = WIDTH / (points.length - 1);
+	const places = values.map(
+		(value, place) => `${(place * step).toFixed(1)} ${(HEIGHT * (1 - value / (most || 1))).toFixed(1)}`,
+	);
+	const line = `M${places.join('L')}`;
+	const [top, zero, first, last, element] = graph.children;
+	say(top, text(most || 1));
+	say(zero, 0);
+	say(first, clock(points[0].at).slice(0, 5));
+	say(last, clock(points.at(-1).at).slice(0, 5));
+	const [title, area, stroke] = element.children;
+	stroke.setAttribute('d', line);
+	area.setAttribute('d', `${line}L${WIDTH} ${HEIGHT}L0 ${HEIGHT}Z`);
+	say(title, `at most ${text(most)}`);
+	element.setAttribute('aria-label', `${name}: at most ${text(most)}`);
 }
