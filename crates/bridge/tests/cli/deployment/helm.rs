@@ -11,7 +11,7 @@ use crate::deployment::{drain_timeout, read, yaml};
 fn config() -> Value {
     json!({
         "bridge": { "id": "plant-7" },
-        "data_dir": "/var/lib/bridge",
+        "data_dir": "/var/lib/mqtt-bridge",
         "monitor": { "listen": "0.0.0.0:9090" },
         "admin": { "listen": "127.0.0.1:8080", "token": "only-for-this-test" },
         "store": { "postgres": { "url": "postgres://bridge@db/bridge" } },
@@ -71,6 +71,7 @@ fn needs_restart(old: &Value, new: &Value) -> bool {
     plan["restart"][0].is_string()
 }
 
+#[cfg(feature = "postgres")]
 #[test]
 #[ignore = "long suite: it needs Helm"]
 fn the_pods_roll_for_the_edits_for_which_plan_asks_for_a_restart() {
@@ -117,6 +118,32 @@ fn the_pods_have_volumes_unless_the_messages_wait_in_postgresql() {
     for (config, has_volumes) in [(config(), false), (with_journal, true)] {
         let manifests = render(&json!({ "config": config.to_string() })).unwrap();
         assert_eq!(manifests.contains("volumeClaimTemplates"), has_volumes);
+    }
+}
+
+#[test]
+#[ignore = "long suite: it needs Helm"]
+fn a_release_of_0_2_0_keeps_its_stateful_set_its_volumes_and_its_folders() {
+    let with_journal = edited(config(), "store", json!({ "journal": {} }));
+    for name in ["bridge", "mqtt-bridge"] {
+        let data = format!("/var/lib/{name}");
+        let config = edited(with_journal.clone(), "data_dir", json!(data));
+        let set = object(&config, "StatefulSet");
+        let spec = &set["spec"];
+        // `bridge` is the name of the release.
+        assert_eq!(set["metadata"]["name"], "bridge");
+        assert_eq!(spec["serviceName"], "bridge");
+        let selector = json!({
+            "app.kubernetes.io/name": "mqtt-bridge",
+            "app.kubernetes.io/instance": "bridge",
+        });
+        assert_eq!(spec["selector"]["matchLabels"], selector);
+        let claim = &spec["volumeClaimTemplates"][0];
+        assert_eq!(claim["metadata"], json!({ "name": "data" }));
+        let mounts = spec["template"]["spec"]["containers"][0]["volumeMounts"].as_array();
+        let paths: Vec<_> = mounts.unwrap().iter().map(|it| &it["mountPath"]).collect();
+        let folders = [format!("/etc/{name}"), format!("/run/secrets/{name}"), data];
+        assert_eq!(json!(paths), json!(folders));
     }
 }
 

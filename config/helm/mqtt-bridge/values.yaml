@@ -3,7 +3,7 @@
 
 # Required. The configuration file, as text: `--set-file config=bridge.yaml`. It needs these two lines:
 #
-#   data_dir: /var/lib/bridge
+#   data_dir: /var/lib/mqtt-bridge
 #   monitor: { listen: "0.0.0.0:9090" }
 config: ""
 
@@ -21,7 +21,7 @@ imagePullPolicy: ""
 fullnameOverride: ""
 
 # The Secret with the passwords and the admin token; the default is the name of the objects. Create it yourself. Its key
-# KEY is the file /run/secrets/bridge/KEY.
+# KEY is the file /run/secrets/mqtt-bridge/KEY.
 secretName: ""
 
 # The volume of each pod, in which its messages wait. With `store.postgres` in the configuration, the pods have no volume.

@@ -1,15 +1,15 @@
-{{- $name := include "bridge.name" . }}
+{{- $name := include "mqtt-bridge.name" . }}
 {{- if not .Values.serviceAccount.name }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ $name }}
-  labels: {{- include "bridge.labels" . | nindent 4 }}
+  labels: {{- include "mqtt-bridge.labels" . | nindent 4 }}
   {{- with .Values.serviceAccount.annotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 {{- end }}
-{{- with include "bridge.leaseName" . }}
+{{- with include "mqtt-bridge.leaseName" . }}
 ---
 # The pods may use two Lease objects and nothing else: the lease, and what the next active replica has to know. The
 # bridge creates both.
@@ -17,7 +17,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: {{ $name }}
-  labels: {{- include "bridge.labels" $ | nindent 4 }}
+  labels: {{- include "mqtt-bridge.labels" $ | nindent 4 }}
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -28,7 +28,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: {{ $name }}
-  labels: {{- include "bridge.labels" $ | nindent 4 }}
+  labels: {{- include "mqtt-bridge.labels" $ | nindent 4 }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
 subjects:
   - { kind: ServiceAccount, name: {{ $.Values.serviceAccount.name | default $name }} }

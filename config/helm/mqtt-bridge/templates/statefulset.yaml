@@ -1,5 +1,5 @@
-{{- $name := include "bridge.name" . }}
-{{- $config := include "bridge.config" . | fromJson }}
+{{- $name := include "mqtt-bridge.name" . }}
+{{- $config := include "mqtt-bridge.config" . | fromJson }}
 {{- $hasSharedQueue := dig "store" "postgres" "" $config }}
 {{- /* The id of the database is a checksum, because its URL may contain a password. */}}
 {{- $database := "" }}
@@ -20,7 +20,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
-  labels: {{- include "bridge.labels" . | nindent 4 }}
+  labels: {{- include "mqtt-bridge.labels" . | nindent 4 }}
   annotations:
     mqtt-bridge/database: {{ quote $database }}
 spec:
@@ -28,12 +28,12 @@ spec:
   replicas: {{ .Values.replicas }}
   podManagementPolicy: Parallel
   selector:
-    matchLabels: {{- include "bridge.labels" . | nindent 6 }}
+    matchLabels: {{- include "mqtt-bridge.labels" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- merge (include "bridge.labels" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 8 }}
+      labels: {{- merge (include "mqtt-bridge.labels" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 8 }}
       annotations:
-        checksum/settings-that-need-a-restart: {{ include "bridge.restartChecksum" . | quote }}
+        checksum/settings-that-need-a-restart: {{ include "mqtt-bridge.restartChecksum" . | quote }}
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -43,7 +43,7 @@ spec:
       affinity: {{- toYaml . | nindent 8 }}
       {{- end }}
       # The bridge talks to Kubernetes only for a lease.
-      automountServiceAccountToken: {{ include "bridge.leaseName" . | empty | not }}
+      automountServiceAccountToken: {{ include "mqtt-bridge.leaseName" . | empty | not }}
       # At SIGTERM the bridge stops taking messages, so it needs no preStop hook.
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
       topologySpreadConstraints:
@@ -51,7 +51,7 @@ spec:
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
-            matchLabels: {{- include "bridge.labels" . | nindent 14 }}
+            matchLabels: {{- include "mqtt-bridge.labels" . | nindent 14 }}
       containers:
         - name: bridge
           args: [run]
@@ -77,8 +77,8 @@ spec:
             httpGet: { path: "/readyz?level=started", port: monitor }
             periodSeconds: 2
             timeoutSeconds: 5
-          {{- include "bridge.container" . | nindent 10 }}
-      {{- include "bridge.pod" . | trim | nindent 6 }}
+          {{- include "mqtt-bridge.container" . | nindent 10 }}
+      {{- include "mqtt-bridge.pod" . | trim | nindent 6 }}
         - name: config
           configMap: { name: {{ $name }} }
   {{- if $hasSharedQueue }}
@@ -102,9 +102,9 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}
-  labels: {{- include "bridge.labels" . | nindent 4 }}
+  labels: {{- include "mqtt-bridge.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
-    matchLabels: {{- include "bridge.labels" . | nindent 6 }}
+    matchLabels: {{- include "mqtt-bridge.labels" . | nindent 6 }}

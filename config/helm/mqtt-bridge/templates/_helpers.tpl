@@ -1,19 +1,20 @@
-{{- define "bridge.name" -}}
+{{/* Not from the name of the chart, and neither are the labels: the volumes and the client ids depend on them. */}}
+{{- define "mqtt-bridge.name" -}}
 {{ .Values.fullnameOverride | default .Release.Name }}
 {{- end }}
 
 {{/* They also select the pods. */}}
-{{- define "bridge.labels" -}}
+{{- define "mqtt-bridge.labels" -}}
 app.kubernetes.io/name: mqtt-bridge
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
 {{/* The configuration file as JSON. */}}
-{{- define "bridge.config" -}}
+{{- define "mqtt-bridge.config" -}}
 {{- $config := required "the configuration is missing: add `--set-file config=bridge.yaml`, or use a file of the folder `examples`" .Values.config | fromYaml -}}
 {{- with $config.Error }}{{ fail (printf "the configuration is not YAML: %s" .) }}{{ end -}}
-{{- if ne (toString $config.data_dir) "/var/lib/bridge" -}}
-{{- fail "set `data_dir: /var/lib/bridge` in the configuration: the volume is mounted there" -}}
+{{- if not (has (toString $config.data_dir) (list "/var/lib/mqtt-bridge" "/var/lib/bridge")) -}}
+{{- fail "set `data_dir: /var/lib/mqtt-bridge` in the configuration: the volume is mounted there" -}}
 {{- end -}}
 {{- if not (dig "monitor" "listen" "" $config | toString | regexMatch "^(0.0.0.0|\\[::\\]):9090$") -}}
 {{- fail "set `monitor: { listen: \"0.0.0.0:9090\" }` in the configuration: the probes ask there" -}}
@@ -22,11 +23,19 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
 {{/*
+The name of the folders in /etc, /run/secrets and /var/lib. It is `bridge` for a file that was written for the chart of 0.2.0,
+so the paths in that file stay right.
+*/}}
+{{- define "mqtt-bridge.folder" -}}
+{{ (include "mqtt-bridge.config" . | fromJson).data_dir | base }}
+{{- end }}
+
+{{/*
 A checksum of the settings that need a restart. It leaves out only what a reload is known to apply, so a setting that this
 chart does not know restarts the pods. A test compares it with `mqtt-bridge plan`.
 */}}
-{{- define "bridge.restartChecksum" -}}
-{{- $config := include "bridge.config" . | fromJson -}}
+{{- define "mqtt-bridge.restartChecksum" -}}
+{{- $config := include "mqtt-bridge.config" . | fromJson -}}
 {{- $settings := $config -}}
 {{- if eq (dig "reload" "watch" true $config | toString) "true" -}}
 {{- $settings = omit $config "sessions" "routes" "tables" "tests" "removed" "drain_timeout" "log_level" "reload" -}}
@@ -45,8 +54,8 @@ chart does not know restarts the pods. A test compares it with `mqtt-bridge plan
 {{- end }}
 
 {{/* The name of the Lease object; empty if the lease is not in Kubernetes. */}}
-{{- define "bridge.leaseName" -}}
-{{- $config := include "bridge.config" . | fromJson -}}
+{{- define "mqtt-bridge.leaseName" -}}
+{{- $config := include "mqtt-bridge.config" . | fromJson -}}
 {{- if eq (dig "lease" "store" "" $config) "kubernetes" -}}
 {{- $name := $config.lease.name | default (dig "bridge" "id" "" $config) | toString -}}
 {{- if not (regexMatch "^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" $name) -}}
@@ -60,7 +69,7 @@ chart does not know restarts the pods. A test compares it with `mqtt-bridge plan
 {{- end }}
 
 {{/* What the pods of the bridge and those of the checks have in common. It ends with the list of volumes. */}}
-{{- define "bridge.pod" -}}
+{{- define "mqtt-bridge.pod" -}}
 {{- range $name, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
 {{- if $value }}
 {{ $name }}: {{- toYaml $value | nindent 2 }}
@@ -72,14 +81,15 @@ securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
 volumes:
   - name: secrets
     # The mode is 0440.
-    secret: { secretName: {{ .Values.secretName | default (include "bridge.name" .) }}, optional: true, defaultMode: 288 }
+    secret: { secretName: {{ .Values.secretName | default (include "mqtt-bridge.name" .) }}, optional: true, defaultMode: 288 }
   {{- with .Values.extraVolumes }}
   {{- toYaml . | nindent 2 }}
   {{- end }}
 {{- end }}
 
 {{/* The same for their containers. It ends with the list of mounts. */}}
-{{- define "bridge.container" -}}
+{{- define "mqtt-bridge.container" -}}
+{{- $folder := include "mqtt-bridge.folder" . -}}
 image: {{ .Values.image }}
 {{- range $name, $value := pick .Values "imagePullPolicy" "env" "envFrom" "resources" "securityContext" }}
 {{- if $value }}
@@ -88,9 +98,9 @@ image: {{ .Values.image }}
 {{- end }}
 volumeMounts:
   # As a folder: Kubernetes never updates a file that is mounted with `subPath`.
-  - { name: config, mountPath: /etc/bridge, readOnly: true }
-  - { name: secrets, mountPath: /run/secrets/bridge, readOnly: true }
-  - { name: data, mountPath: /var/lib/bridge }
+  - { name: config, mountPath: /etc/{{ $folder }}, readOnly: true }
+  - { name: secrets, mountPath: /run/secrets/{{ $folder }}, readOnly: true }
+  - { name: data, mountPath: /var/lib/{{ $folder }} }
   {{- with .Values.extraVolumeMounts }}
   {{- toYaml . | nindent 2 }}
   {{- end }}

@@ -2,9 +2,9 @@
 replicas: 3
 config: |
   bridge: { id: plant-7 }
-  data_dir: /var/lib/bridge
+  data_dir: /var/lib/mqtt-bridge
   monitor: { listen: "0.0.0.0:9090" }
-  admin: { listen: "127.0.0.1:8080", token_file: /run/secrets/bridge/admin-token }
+  admin: { listen: "127.0.0.1:8080", token_file: /run/secrets/mqtt-bridge/admin-token }
   sessions:
     # Each pod has its own session. A new pod has the name of the old one, and gets what the broker has kept for it.
     plant:
@@ -18,7 +18,7 @@ config: |
       client_id: plant-7-up
       client_id_suffix: hostname
       username: plant-7
-      password_file: /run/secrets/bridge/cloud-password
+      password_file: /run/secrets/mqtt-bridge/cloud-password
   routes:
     telemetry:
       from: { session: plant, topics: ["$share/plant-7/sensors/#"] }

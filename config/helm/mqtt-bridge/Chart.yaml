@@ -1,5 +1,5 @@
 apiVersion: v2
-name: bridge
+name: mqtt-bridge
 description: A durable MQTT bridge that can answer, for every message, where it is and why
 type: application
 version: "0.2.0"

@@ -1,4 +1,4 @@
-{{- $name := include "bridge.name" . }}
+{{- $name := include "mqtt-bridge.name" . }}
 # Before Helm changes anything, `check` and `plan` read the new file, with the new image, secrets and environment.
 apiVersion: v1
 kind: ConfigMap
@@ -25,7 +25,7 @@ spec:
     metadata:
       # Without the labels of the selector: the Services and the disruption budget must not count this pod.
       {{- $labels := $.Values.podLabels | default dict }}
-      {{- range include "bridge.labels" $ | fromYaml | keys }}{{ $labels = omit $labels . }}{{ end }}
+      {{- range include "mqtt-bridge.labels" $ | fromYaml | keys }}{{ $labels = omit $labels . }}{{ end }}
       labels: {{- toYaml $labels | nindent 8 }}
       annotations: {{- $.Values.podAnnotations | default dict | toYaml | nindent 8 }}
     spec:
@@ -37,9 +37,9 @@ spec:
       containers:
         - name: {{ first $args }}
           args: {{ toJson $args }}
-          {{- include "bridge.container" $ | nindent 10 }}
+          {{- include "mqtt-bridge.container" $ | nindent 10 }}
             - { name: old, mountPath: /etc/bridge-old, readOnly: true }
-      {{- include "bridge.pod" $ | trim | nindent 6 }}
+      {{- include "mqtt-bridge.pod" $ | trim | nindent 6 }}
         - name: config
           configMap: { name: {{ $name }}-next }
         # `plan` reads the old file from this volume. Both ConfigMaps have a bridge.yaml, and Kubernetes uses the last one.

@@ -2,6 +2,6 @@
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ include "bridge.name" . }}
-  labels: {{- include "bridge.labels" . | nindent 4 }}
+  name: {{ include "mqtt-bridge.name" . }}
+  labels: {{- include "mqtt-bridge.labels" . | nindent 4 }}
 data: {{- dict "bridge.yaml" .Values.config | toYaml | nindent 2 }}

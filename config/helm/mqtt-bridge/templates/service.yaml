@@ -3,12 +3,12 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ include "bridge.name" . }}
-  labels: {{- include "bridge.labels" . | nindent 4 }}
+  name: {{ include "mqtt-bridge.name" . }}
+  labels: {{- include "mqtt-bridge.labels" . | nindent 4 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {{- include "bridge.labels" . | nindent 4 }}
+  selector: {{- include "mqtt-bridge.labels" . | nindent 4 }}
   ports:
     - { name: monitor, port: 9090, targetPort: monitor }
 {{- with .Values.extraPorts }}
@@ -17,10 +17,10 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ include "bridge.name" $ }}-ports
-  labels: {{- include "bridge.labels" $ | nindent 4 }}
+  name: {{ include "mqtt-bridge.name" $ }}-ports
+  labels: {{- include "mqtt-bridge.labels" $ | nindent 4 }}
 spec:
-  selector: {{- include "bridge.labels" $ | nindent 4 }}
+  selector: {{- include "mqtt-bridge.labels" $ | nindent 4 }}
   ports:
     {{- range . }}
     - { name: {{ required "each of extraPorts needs a name" .name }}, port: {{ .containerPort }}, protocol: {{ .protocol | default "TCP" }} }
