@@ -1,7 +1,7 @@
 # The service alone: one binary, its libraries and the certificates that vouch for brokers.
 #
 #   docker build -t mqtt-bridge:0.2.0 .
-#   docker run --read-only -v ./bridge.yaml:/etc/bridge/bridge.yaml:ro -v bridge:/var/lib/bridge mqtt-bridge:0.2.0
+#   docker run --read-only -v ./bridge.yaml:/etc/mqtt-bridge/bridge.yaml:ro -v mqtt-bridge:/var/lib/mqtt-bridge mqtt-bridge:0.2.0
 
 FROM rust:1.91-slim-bookworm AS build
 # For librdkafka.
@@ -22,11 +22,13 @@ COPY --from=build /out/ /
 FROM scratch
 COPY --from=files /root/ /
 # A new volume takes owner and mode from the folder that it is put over.
+COPY --from=files --chown=65532:65532 --chmod=0750 /data /var/lib/mqtt-bridge
+# The data folder of containers from 0.2.0 and earlier. With a link, one volume could hide the other.
 COPY --from=files --chown=65532:65532 --chmod=0750 /data /var/lib/bridge
 # In digits, so that Kubernetes can tell that it is not root (runAsNonRoot).
 USER 65532:65532
 # All that is ever written. The root file system can be read-only.
-VOLUME ["/var/lib/bridge"]
+VOLUME ["/var/lib/mqtt-bridge", "/var/lib/bridge"]
 # Huge pages would make the memory grow in steps of 2 MiB.
 ENV MIMALLOC_ALLOW_THP=0 PATH=/usr/bin
 EXPOSE 9090
@@ -35,5 +37,6 @@ EXPOSE 9090
 HEALTHCHECK --interval=10s --timeout=6s --start-period=30s --retries=3 \
     CMD ["/usr/bin/mqtt-bridge", "health", "--level", "live"]
 ENTRYPOINT ["/usr/bin/mqtt-bridge"]
-# Reads /etc/bridge/bridge.yaml. SIGTERM, which Docker stops with, is an orderly stop.
+# Reads /etc/mqtt-bridge/bridge.yaml, or else /etc/bridge/bridge.yaml.
+# SIGTERM, which Docker stops with, is an orderly stop.
 CMD ["run"]

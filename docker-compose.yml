@@ -35,6 +35,7 @@
 # The passwords are only for this sample. The connections between the containers are not encrypted, so use this on one
 # machine only.
 
+# The names of the volumes begin with this name. With another one, Compose would start with empty volumes.
 name: bridge
 
 services:
@@ -106,9 +107,9 @@ services:
     volumes:
       # The same configuration for both replicas. The folder is mounted and not the file: if an editor replaces the
       # file, a container that has mounted the file would keep the old one.
-      - ./config/compose/bridge:/etc/bridge:ro
+      - ./config/compose/bridge:/etc/mqtt-bridge:ro
       # The waiting messages. Each replica has its own volume.
-      - bridge-a-data:/var/lib/bridge
+      - bridge-a-data:/var/lib/mqtt-bridge
     # The page with the admin API, and the metrics.
     ports: ["127.0.0.1:8081:8080", "127.0.0.1:9091:9090"]
     # Unlike the check in the image, this one also waits until the sources are subscribed, for `up --wait`.
@@ -139,8 +140,8 @@ services:
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     volumes:
-      - ./config/compose/bridge:/etc/bridge:ro
-      - bridge-b-data:/var/lib/bridge
+      - ./config/compose/bridge:/etc/mqtt-bridge:ro
+      - bridge-b-data:/var/lib/mqtt-bridge
     ports: ["127.0.0.1:8082:8080", "127.0.0.1:9092:9090"]
     healthcheck: *bridge-check
     depends_on: *brokers

@@ -9,9 +9,9 @@ sessions:
   database:
     url: postgres://bridge@localhost:5432/plant     # encrypted, unless the host is this machine
     # password_file: /run/secrets/database          # or password
-    # ca_file: /etc/bridge/database-ca.pem
-    # certificate_file: /etc/bridge/database.pem
-    # key_file: /etc/bridge/database.key
+    # ca_file: /etc/mqtt-bridge/database-ca.pem
+    # certificate_file: /etc/mqtt-bridge/database.pem
+    # key_file: /etc/mqtt-bridge/database.key
     # allow_plaintext_credentials: false
     # connect_timeout: 10s
     # answer_timeout: 20s

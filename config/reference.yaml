@@ -17,8 +17,8 @@ bridge:
   instance_id: plant-7-0
 
 # Required. The folder for everything that the bridge stores, such as waiting messages. Only one bridge may use it.
-# Replicas on one host need a folder and ports of their own: use a variable, as in /var/lib/bridge/${NAME}.
-data_dir: /var/lib/bridge
+# Replicas on one host need a folder and ports of their own: use a variable, as in /var/lib/mqtt-bridge/${NAME}.
+data_dir: /var/lib/mqtt-bridge
 
 # How much memory and disk space the bridge may use. `mqtt-bridge check` shows the budgets on this machine.
 limits:
@@ -45,10 +45,10 @@ limits:
 #     # password_file: /run/secrets/database
 #     # The authorities that may have issued the certificate of the database. The default is those that the operating
 #     # system trusts.
-#     # ca_file: /etc/bridge/tls/db-ca.pem
+#     # ca_file: /etc/mqtt-bridge/tls/db-ca.pem
 #     # The client certificate of the bridge and its key. Set both or neither.
-#     # certificate_file: /etc/bridge/tls/db-client.pem
-#     # key_file: /etc/bridge/tls/db-client.key
+#     # certificate_file: /etc/mqtt-bridge/tls/db-client.pem
+#     # key_file: /etc/mqtt-bridge/tls/db-client.key
 #     # A password that would cross a network unencrypted (sslmode=disable) is an error, unless this is true.
 #     allow_plaintext_credentials: false
 #     # How long the lease of a replica lasts without a renewal. After a crash, another replica sends its messages after
@@ -66,7 +66,7 @@ trail:
   # action out and logs it, and adds it to the trail when the trail works again. With `refuse`, it refuses the action.
   on_audit_failure: continue
   # A file with the private Ed25519 key that signs the trail. `mqtt-bridge trail keygen` makes one.
-  # signing_key: /etc/bridge/trail.key
+  # signing_key: /etc/mqtt-bridge/trail.key
   # Where the bridge sends signed checkpoints. They show later whether the end of the trail was removed.
   # checkpoints:
   #   binding: telemetry/cloud
@@ -139,8 +139,8 @@ admin:
   # Encryption. Both files are PEM, and the bridge reads them again when they change. Put the intermediate
   # certificates behind the certificate.
   # tls:
-  #   certificate_file: /etc/bridge/tls/admin.pem
-  #   key_file: /etc/bridge/tls/admin.key
+  #   certificate_file: /etc/mqtt-bridge/tls/admin.pem
+  #   key_file: /etc/mqtt-bridge/tls/admin.key
 
 # The listener for GET /livez, /readyz and /metrics. Without this section, it is off. It needs no login and shows no
 # secrets.
@@ -174,10 +174,10 @@ lease:
   # password_file: /run/secrets/lease
   # The authorities that may have issued the certificate of the database. The default is those that the operating
   # system trusts.
-  # ca_file: /etc/bridge/tls/db-ca.pem
+  # ca_file: /etc/mqtt-bridge/tls/db-ca.pem
   # The client certificate of the bridge and its key. Set both or neither.
-  # certificate_file: /etc/bridge/tls/db-client.pem
-  # key_file: /etc/bridge/tls/db-client.key
+  # certificate_file: /etc/mqtt-bridge/tls/db-client.pem
+  # key_file: /etc/mqtt-bridge/tls/db-client.key
   # A password that would cross a network unencrypted (sslmode=disable) is an error, unless this is true.
   allow_plaintext_credentials: false
 
@@ -358,13 +358,13 @@ sessions:
     tls:
       # The authorities that may have issued the certificate of the broker. The default is those that the operating
       # system trusts.
-      # ca_file: /etc/bridge/tls/ca.pem
+      # ca_file: /etc/mqtt-bridge/tls/ca.pem
       # Instead of `ca_file`: the certificate of the broker itself. The bridge accepts only the certificates in this file,
       # under any name.
-      # pinned_certificate_file: /etc/bridge/tls/broker.pem
+      # pinned_certificate_file: /etc/mqtt-bridge/tls/broker.pem
       # The client certificate of the bridge and its key. Set both or neither.
-      # certificate_file: /etc/bridge/tls/client.pem
-      # key_file: /etc/bridge/tls/client.key
+      # certificate_file: /etc/mqtt-bridge/tls/client.pem
+      # key_file: /etc/mqtt-bridge/tls/client.key
       # The name that the certificate of the broker must contain. The default is the host in the URL.
       server_name: cloud.example.com
       # The oldest TLS version that the bridge accepts: 1.2 or 1.3.

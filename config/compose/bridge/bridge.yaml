@@ -1,7 +1,7 @@
 # The configuration of both replicas in docker-compose.yml. The replicas differ only in their hostnames, and in the
 # folders that are mounted at data_dir.
 bridge: { id: plant-7 }
-data_dir: /var/lib/bridge
+data_dir: /var/lib/mqtt-bridge
 drain_timeout: 20s
 monitor: { listen: "0.0.0.0:9090" }
 # Docker cannot publish a port of 127.0.0.1 in a container. docker-compose.yml publishes this one only to its own machine.

@@ -21,7 +21,9 @@ use crate::registry::registry;
 pub(crate) const HEADING: &str = "Which bridge";
 
 const LOCAL_CONFIG: &str = "bridge.yaml";
-const SYSTEM_CONFIG: &str = "/etc/bridge/bridge.yaml";
+const SYSTEM_CONFIG: &str = "/etc/mqtt-bridge/bridge.yaml";
+/// Where installations and containers from 0.2.0 and earlier have their file.
+const OLD_SYSTEM_CONFIG: &str = "/etc/bridge/bridge.yaml";
 
 /// The help of `--config`: what the command takes from the file, and where it looks for the file.
 pub(crate) fn config_help(purpose: &str) -> String {
@@ -31,7 +33,7 @@ pub(crate) fn config_help(purpose: &str) -> String {
 /// The configuration file: `given` on the command line, else `BRIDGE_CONFIG`, else the first
 /// default file that exists.
 fn find_config(given: Option<&Path>) -> Option<PathBuf> {
-    let defaults = [LOCAL_CONFIG, SYSTEM_CONFIG].map(PathBuf::from);
+    let defaults = [LOCAL_CONFIG, SYSTEM_CONFIG, OLD_SYSTEM_CONFIG].map(PathBuf::from);
     given
         .map(Path::to_owned)
         .or_else(|| env::var_os("BRIDGE_CONFIG").map(PathBuf::from))

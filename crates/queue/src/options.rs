@@ -70,7 +70,7 @@ pub enum OpenError {
         holder: String,
     },
     /// The data folder does not exist, and cannot be created.
-    #[error("cannot create {}; for a systemd service, use /var/lib/bridge", place.display())]
+    #[error("cannot create {}; for a systemd service, use /var/lib/mqtt-bridge", place.display())]
     NotCreated {
         /// The folder.
         place: PathBuf,

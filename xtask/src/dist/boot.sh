@@ -17,6 +17,13 @@ mount -t overlay overlay -o "lowerdir=/,upperdir=$folder/changes,workdir=$folder
 mkdir "$root/trial"
 cp "$package" "$root/trial/bridge.deb"
 cp "$script" "$root/trial/script"
+# Mosquitto may be unpacked instead of installed.
+tools=$(dirname "$0")/../../../target/tools
+if [ -e "$tools/bin/mosquitto" ]; then
+    cp -a "$tools"/mosquitto* "$root/usr/local"
+    cp "$tools"/bin/mosquitto* "$root/usr/local/bin"
+fi
+cp --recursive "${script%/*}/package-0.2.0" "$root/trial"
 # A target of its own, so that the services of this machine do not start.
 cat >"$root/etc/systemd/system/trial.target" <<'END'
 [Unit]
@@ -30,7 +37,7 @@ SuccessAction=poweroff-force
 FailureAction=poweroff-force
 [Service]
 Type=oneshot
-TimeoutStartSec=120
+TimeoutStartSec=600
 ExecStart=/bin/bash /trial/script
 StandardOutput=file:/trial/log
 StandardError=inherit

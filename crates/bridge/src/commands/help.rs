@@ -67,7 +67,7 @@ pub(super) const FIND: &str = "Examples:
   mqtt-bridge find --where '.order==4711' --since 2h
   mqtt-bridge find sensors/boiler-3 --since 10m
   mqtt-bridge find --reason not_authorized --since 23:00 --until 03:00
-  mqtt-bridge find 'sensors/#' --data-dir /var/lib/bridge";
+  mqtt-bridge find 'sensors/#' --data-dir /var/lib/mqtt-bridge";
 
 pub(super) const RESEND: &str = "Examples:
   mqtt-bridge resend --binding telemetry/cloud --since 2h --until 1h --dry-run

@@ -162,7 +162,7 @@ fn render(
     }
     let blocks = escape(&translation.connections.join(", "));
     let start = if target.is_of_service() {
-        "Give the new files to the user of the service (`chown bridge`), and: systemctl enable --now mqtt-bridge".to_owned()
+        "Give the new files to the user of the service (`chown mqtt-bridge`), and: systemctl enable --now mqtt-bridge".to_owned()
     } else {
         format!("mqtt-bridge run {file}")
     };

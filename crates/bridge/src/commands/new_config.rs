@@ -43,7 +43,7 @@ impl NewConfigArgs {
     /// The value of `data_dir`. Outside of `/etc`, two files in one folder do not get the same one.
     pub(crate) fn data_dir(&self) -> String {
         if self.is_of_service() {
-            "/var/lib/bridge".to_owned()
+            "/var/lib/mqtt-bridge".to_owned()
         } else {
             format!("./{}-data", self.stem())
         }

@@ -17,7 +17,7 @@ use std::process::Command;
 /// A valid configuration. Each case changes it in one place.
 const GOOD: &str = r#"bridge:
   id: plant-7
-data_dir: /var/lib/bridge
+data_dir: /var/lib/mqtt-bridge
 sessions:
   plant:
     url: mqtt://localhost:1883
@@ -99,7 +99,7 @@ fn the_good_configuration_is_good() {
 #[test]
 fn all_errors_are_reported_at_once() {
     let text = r#"bridge: { id: plant 7 }
-data_dri: /var/lib/bridge
+data_dri: /var/lib/mqtt-bridge
 sessions:
   plant: { url: tcp://localhost, client_id: 7, keepalive: 30 }
   cloud: { url: "mqtt://u:hunter2@cloud", client_id: up, keep_alive: 30, password: hunter2 }

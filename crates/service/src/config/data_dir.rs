@@ -10,7 +10,9 @@ use bridge_config::types::FilePath;
 use rustix::fs::{Access, access};
 
 /// The packages and the image create this folder, for a user that seldom runs `check`.
-const PACKAGED: &str = "/var/lib/bridge";
+const PACKAGED: &str = "/var/lib/mqtt-bridge";
+/// The same folder in installations and containers from 0.2.0 and earlier.
+const OLD_PACKAGED: &str = "/var/lib/bridge";
 
 /// What keeps the bridge from using a folder.
 enum FolderProblem {
@@ -33,6 +35,7 @@ pub(super) fn check(field: &Cursor<'_>, folder: &FilePath, has_journal: bool) {
     if folder.0.starts_with("/dev/fd") || folder.0.starts_with("/proc/self/fd") {
         return;
     }
+    let is_packaged = folder.0.starts_with(PACKAGED) || folder.0.starts_with(OLD_PACKAGED);
     match folder.inspect(problem) {
         Ok(Some(FolderProblem::Impossible(why))) => {
             let remedy = format!("name a folder on a disk, for example {PACKAGED}");
@@ -42,7 +45,7 @@ pub(super) fn check(field: &Cursor<'_>, folder: &FilePath, has_journal: bool) {
                 field.warn(format_args!("`{shown}` {why}"), &remedy);
             }
         }
-        Ok(Some(FolderProblem::NotWritable(why))) if !folder.0.starts_with(PACKAGED) => field.warn(
+        Ok(Some(FolderProblem::NotWritable(why))) if !is_packaged => field.warn(
             format_args!("this user cannot create `{shown}` or write to it: {why}"),
             "create the folder on a writable disk, and give it to the user that runs the bridge",
         ),

@@ -516,7 +516,7 @@ sessions:
 #[test]
 fn an_error_in_a_text_that_is_sent_shows_no_value_of_a_variable() {
     let secret = std::env::var("CARGO_PKG_NAME").expect("cargo sets it");
-    let (registry, place) = (Registry::default(), Path::new("/etc/bridge/bridge.yaml"));
+    let (registry, place) = (Registry::default(), Path::new("/etc/bridge.yaml"));
     let text = |one: &str, two: &str| {
         let session = |name, id| format!("  {name}: {{ url: \"mqtt://h\", client_id: {id} }}\n");
         let sessions = session("one", one) + &session("two", two);

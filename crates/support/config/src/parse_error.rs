@@ -50,7 +50,7 @@ impl ParseError {
     pub(crate) fn remedy(&self) -> String {
         let text = match self {
             Self::CannotRead(_) => {
-                "name the file with -c or BRIDGE_CONFIG; the default is ./bridge.yaml, else /etc/bridge/bridge.yaml"
+                "name the file with -c or BRIDGE_CONFIG; the default is ./bridge.yaml, else /etc/mqtt-bridge/bridge.yaml"
             }
             Self::Directory => "name the file in it, for example `bridge.yaml`",
             Self::NotUtf8 => "save it as UTF-8",

@@ -3,13 +3,12 @@
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use bridge_control::EntryId;
 use bridge_core::MessageId;
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{DeadLetterDetail, DeadLetterView, MessageQuery, PropertiesView};
 use clap::Args;
+use data_encoding::BASE64;
 use serde_json::json;
 
 use super::originals;
@@ -81,7 +80,10 @@ pub(super) fn run(args: &ShowArgs) -> anyhow::Result<ExitCode> {
                 }
             }));
         };
-        let (payload, folder) = (STANDARD.decode(&first.payload)?, client.folder.as_ref());
+        let (payload, folder) = (
+            BASE64.decode(first.payload.as_bytes())?,
+            client.folder.as_ref(),
+        );
         if args.raw {
             return output::print_raw(&payload);
         }
@@ -206,7 +208,7 @@ fn add_message(text: &mut Text, letter: &DeadLetterView, properties: &Properties
     text.optional("content type", properties.content_type.as_ref());
     text.optional("response topic", properties.response_topic.as_ref());
     if let Some(base64) = &properties.correlation_data {
-        let bytes = STANDARD.decode(base64).unwrap_or_default();
+        let bytes = BASE64.decode(base64.as_bytes()).unwrap_or_default();
         let digits: Vec<String> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
         text.field("correlation data", digits.join(" "));
     }
@@ -228,7 +230,7 @@ mod tests {
         let message: DeadLetterId = text.parse().unwrap();
         assert!(matches!(message, DeadLetterId::Message(_)));
         assert_eq!(message.to_string(), text);
-        for wrong in ["", "1", "a~b", "a~b~0", "/var/lib/bridge"] {
+        for wrong in ["", "1", "a~b", "a~b~0", "/var/lib/mqtt-bridge"] {
             assert!(wrong.parse::<DeadLetterId>().is_err(), "{wrong}");
         }
     }

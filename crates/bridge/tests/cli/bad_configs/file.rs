@@ -96,7 +96,7 @@ fn yaml() {
         ),
         (
             "a duplicate key",
-            after("data_dir: /var/lib/bridge", "data_dir: /tmp"),
+            after("data_dir: /var/lib/mqtt-bridge", "data_dir: /tmp"),
         ),
         (
             "a duplicate session",

@@ -121,12 +121,12 @@ fn a_data_folder_that_cannot_exist_is_an_error() {
         ("/proc/bridge/data", "file system of the kernel"),
     ];
     for (path, expected) in cases {
-        let (said, satisfied) = check_text_in(folder.path(), &with("/var/lib/bridge", path));
+        let (said, satisfied) = check_text_in(folder.path(), &with("/var/lib/mqtt-bridge", path));
         assert!(!satisfied && said.contains(expected), "{said}");
         assert!(said.contains("name a folder on a disk"), "{said}");
     }
-    assert!(warned([with("/var/lib/bridge", "~/data")]).contains("${HOME}"));
-    is_silent(&with("/var/lib/bridge", "not/there/yet"));
+    assert!(warned([with("/var/lib/mqtt-bridge", "~/data")]).contains("${HOME}"));
+    is_silent(&with("/var/lib/mqtt-bridge", "not/there/yet"));
 }
 
 #[test]
@@ -164,7 +164,7 @@ fn check_reads_a_configuration_from_a_pipe() {
     let mut check = Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"));
     let check = check.args(["check", "/dev/fd/0"]).stdin(Stdio::piped());
     let mut check = check.stdout(Stdio::null()).spawn().unwrap();
-    let text = with("/var/lib/bridge", "data").into_bytes();
+    let text = with("/var/lib/mqtt-bridge", "data").into_bytes();
     check.stdin.take().unwrap().write_all(&text).unwrap();
     assert!(check.wait().unwrap().success());
 }

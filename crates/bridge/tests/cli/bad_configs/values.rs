@@ -20,7 +20,7 @@ fn fields() {
         ),
         (
             "an unknown field at the top",
-            after("data_dir: /var/lib/bridge", "gateway: { listen: x }"),
+            after("data_dir: /var/lib/mqtt-bridge", "gateway: { listen: x }"),
         ),
         (
             "a misspelt password",
@@ -30,7 +30,7 @@ fn fields() {
             "a field of another place",
             after("      session: plant", "      retain: keep"),
         ),
-        ("no data_dir", with("data_dir: /var/lib/bridge\n", "")),
+        ("no data_dir", with("data_dir: /var/lib/mqtt-bridge\n", "")),
         ("no bridge", with("bridge:\n  id: plant-7\n", "")),
         ("no url", with("    url: mqtt://localhost:1884\n", "")),
         ("no topics", with("      topics: [\"sensors/#\"]\n", "")),
@@ -39,11 +39,11 @@ fn fields() {
         ("an empty text", with(" id: plant-7", " id: \"\"")),
         (
             "an empty data_dir",
-            with("data_dir: /var/lib/bridge", "data_dir: \"\""),
+            with("data_dir: /var/lib/mqtt-bridge", "data_dir: \"\""),
         ),
         (
             "a data_dir that is a file",
-            with("data_dir: /var/lib/bridge", "data_dir: bridge.yaml"),
+            with("data_dir: /var/lib/mqtt-bridge", "data_dir: bridge.yaml"),
         ),
     ];
     insta::assert_snapshot!("fields", refused(cases));

@@ -2,40 +2,15 @@
 
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use crate::deployment::{
-    USER, check, drain_timeout, image, read, root, schema, seconds, strings, yaml,
-};
+use crate::deployment::{USER, check, drain_timeout, image, read, root, seconds, strings, yaml};
 
-const SCHEMA: &str = include_str!("schemas/compose-spec.json");
 const CONFIG: &str = "config/compose/bridge/bridge.yaml";
 const REPLICAS: [&str; 2] = ["bridge-a", "bridge-b"];
 
 fn compose() -> Value {
     yaml::document(&read("docker-compose.yml"))
-}
-
-#[test]
-fn the_compose_file_fits_the_specification() {
-    schema::against(SCHEMA, "", &compose()).unwrap_or_else(|error| panic!("{error}"));
-}
-
-#[test]
-fn the_specification_refuses_what_it_does_not_know() {
-    for (pointer, name, value) in [
-        ("/services/bridge-a", "read_olny", json!(true)),
-        ("/services/bridge-a", "cap_drop", json!("ALL")),
-        ("/services/bridge-a/healthcheck", "retries", json!([3])),
-        ("/services/plant", "restart", json!(1)),
-    ] {
-        let mut file = compose();
-        file.pointer_mut(pointer).unwrap()[name] = value;
-        assert!(
-            schema::against(SCHEMA, "", &file).is_err(),
-            "{pointer}/{name}"
-        );
-    }
 }
 
 #[test]
@@ -69,11 +44,11 @@ fn both_replicas_have_one_file_and_nothing_else_in_common() {
         assert_eq!(service["hostname"], json!(replica));
         let volumes = strings(&service["volumes"]);
         assert_eq!(volumes.len(), 2, "{volumes:?}");
-        assert_eq!(volumes[0], "./config/compose/bridge:/etc/bridge:ro");
+        assert_eq!(volumes[0], "./config/compose/bridge:/etc/mqtt-bridge:ro");
         own.push(volumes[1]);
     }
     for volume in &own {
-        assert!(volume.ends_with(":/var/lib/bridge"), "{volume}");
+        assert!(volume.ends_with(":/var/lib/mqtt-bridge"), "{volume}");
     }
     assert_ne!(own[0], own[1]);
     // Everything else is written twice in the file, and must be the same.
@@ -130,6 +105,7 @@ fn by_default(value: &str) -> String {
     default.map_or(value, |(_, default)| default).to_owned()
 }
 
+#[cfg(feature = "postgres")]
 #[test]
 fn check_accepts_the_configuration_of_both_replicas() {
     let file = compose();
@@ -142,5 +118,37 @@ fn check_accepts_the_configuration_of_both_replicas() {
             .map(|(name, value)| (name.clone(), by_default(value.as_str().unwrap())))
             .collect();
         check(&root().join(CONFIG), &[], &environment).unwrap_or_else(|said| panic!("{said}"));
+    }
+}
+
+#[cfg(feature = "json-schema")]
+mod specification {
+    use serde_json::json;
+
+    use super::compose;
+    use crate::deployment::schema;
+
+    const SCHEMA: &str = include_str!("schemas/compose-spec.json");
+
+    #[test]
+    fn the_compose_file_fits_the_specification() {
+        schema::against(SCHEMA, "", &compose()).unwrap_or_else(|error| panic!("{error}"));
+    }
+
+    #[test]
+    fn the_specification_refuses_what_it_does_not_know() {
+        for (pointer, name, value) in [
+            ("/services/bridge-a", "read_olny", json!(true)),
+            ("/services/bridge-a", "cap_drop", json!("ALL")),
+            ("/services/bridge-a/healthcheck", "retries", json!([3])),
+            ("/services/plant", "restart", json!(1)),
+        ] {
+            let mut file = compose();
+            file.pointer_mut(pointer).unwrap()[name] = value;
+            assert!(
+                schema::against(SCHEMA, "", &file).is_err(),
+                "{pointer}/{name}"
+            );
+        }
     }
 }
