@@ -12,7 +12,7 @@ use crate::api::{
 #[derive(OpenApi)]
 #[openapi(
     info(
-        title = "bridge",
+        title = "mqtt-bridge",
         description = "The admin API of the bridge. It shows the state of the bridge, and manages \
                        messages and dead letters. A change with the cookie of a page session also \
                        needs the header `X-Bridge-Page`. Every error is an RFC 9457 problem.",

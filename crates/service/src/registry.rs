@@ -102,7 +102,7 @@ impl Registry {
 
     /// The JSON Schema (draft 2020-12) of the file, for editors.
     pub fn json_schema(&self) -> serde_json::Value {
-        config::schema(&self.transports, &self.store_kinds(), &self.steps).publish("bridge")
+        config::schema(&self.transports, &self.store_kinds(), &self.steps).publish("mqtt-bridge")
     }
 
     /// Reads and checks the file at `path`.

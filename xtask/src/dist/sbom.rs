@@ -26,7 +26,7 @@ pub(super) fn libraries(target: &str, features: &[&str]) -> Result<BTreeSet<Libr
 fn dependencies(target: &str, features: &[&str], edges: &str) -> Result<BTreeSet<Library>> {
     let mut command = Command::new(cargo());
     command
-        .args(["tree", "--locked", "--package=bridge", edges])
+        .args(["tree", "--locked", "--package=mqtt-bridge", edges])
         .args(["--prefix=none", "--format={p}|{l}", "--target", target])
         .args(features)
         .current_dir(root());
@@ -59,7 +59,7 @@ pub(super) fn sbom(libraries: &BTreeSet<Library>) -> Result<String> {
         "specVersion": "1.5",
         "version": 1,
         "metadata": {
-            "component": { "type": "application", "name": "bridge", "version": VERSION },
+            "component": { "type": "application", "name": "mqtt-bridge", "version": VERSION },
         },
         "components": libraries.iter().map(component).collect::<Vec<_>>(),
     });

@@ -37,7 +37,7 @@ fn root() -> PathBuf {
 /// The package of a chapter, in a folder outside the repository.
 fn package(chapter: &str) -> TempDir {
     let (root, folder) = (root(), tempfile::tempdir().unwrap());
-    let manifest = blocks(chapter, "toml").replace("../bridge", root.to_str().unwrap());
+    let manifest = blocks(chapter, "toml").replace("../mqtt-bridge", root.to_str().unwrap());
     fs::create_dir(folder.path().join("src")).unwrap();
     fs::write(folder.path().join("Cargo.toml"), manifest).unwrap();
     fs::write(folder.path().join("src/main.rs"), blocks(chapter, "rust")).unwrap();
@@ -121,7 +121,7 @@ async fn the_transport_of_the_book_is_built_outside_the_repository_with_the_file
     let collect = commands.lines().find(|line| line.contains("files.sh"));
     let collect = (collect
         .unwrap()
-        .replace("../bridge", root().to_str().unwrap()))
+        .replace("../mqtt-bridge", root().to_str().unwrap()))
     .replace("target/release/my-bridge", program.to_str().unwrap());
     succeeded(
         Command::new("sh")
