@@ -2,12 +2,12 @@
 
 mod admin;
 mod changes;
+mod common_mistakes;
+mod connections;
 mod file;
 mod lease;
-mod reach;
 mod routes;
 mod sessions;
-mod slips;
 mod values;
 
 use std::fmt::Write as _;
