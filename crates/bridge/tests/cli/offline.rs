@@ -358,6 +358,7 @@ fn an_unreadable_folder_gives_exit_status_3() {
     insta::assert_snapshot!("offline_nowhere", answers);
 }
 
+#[cfg(feature = "postgres")]
 #[test]
 fn messages_in_a_database_are_not_looked_for_in_the_folder() {
     let folder = super::folder_with(

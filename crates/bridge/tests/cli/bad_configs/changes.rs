@@ -30,6 +30,7 @@ fn a_json_pointer_is_shown_as_a_path_of_jq() {
     }
 }
 
+#[cfg(feature = "redis")]
 #[test]
 fn wrong_ids_and_moves_are_refused() {
     let cases = [

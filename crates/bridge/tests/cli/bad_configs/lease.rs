@@ -12,6 +12,7 @@ fn lease(fields: &str) -> String {
 
 const FILE: &str = "  store: file\n  path: bridge.lease";
 
+#[cfg(feature = "postgres")]
 #[test]
 fn invalid_lease_settings_are_refused() {
     let postgres = |url: &str| lease(&format!("  store: postgres\n  url: {url}"));
@@ -90,6 +91,7 @@ fn invalid_lease_settings_are_refused() {
     );
 }
 
+#[cfg(feature = "postgres")]
 #[test]
 fn invalid_shared_queue_settings_are_refused() {
     let store = |fields: &str| with("sessions:", &format!("{fields}\nsessions:"));
@@ -111,6 +113,7 @@ fn invalid_shared_queue_settings_are_refused() {
     );
 }
 
+#[cfg(feature = "postgres")]
 #[test]
 fn a_plaintext_password_can_be_allowed_and_gets_a_warning() {
     let (said, satisfied) = check(
@@ -124,6 +127,7 @@ fn a_plaintext_password_can_be_allowed_and_gets_a_warning() {
     insta::assert_snapshot!("lease_doubtful", said);
 }
 
+#[cfg(feature = "postgres")]
 #[test]
 fn a_lease_may_be_in_a_file_or_in_a_database() {
     let folder = tempfile::tempdir().unwrap();
