@@ -1,10 +1,9 @@
 // "Send again" for dead letters, which chooses between a redrive and a resend, and the dialog that redrives
 // or deletes them. It asks for confirmation, and then shows the result for each of them.
 
-import { get, post, query } from './api.js';
-import { announce, field, h, pill, say, select, table } from './dom.js';
+import { Problem, get, post } from './api.js';
+import { announce, field, find, h, nodes, pill, say, select, table } from './dom.js';
 import { local, localTimes, many, number, visible, words } from './format.js';
-import { startJob } from './jobs.js';
 import { groups, nameOf } from './model.js';
 import { askResend, resultOf } from './resend.js';
 
@@ -20,7 +19,7 @@ const WAITS = [
 	['60', '60 s'],
 ];
 
-/** The colour, the name and the meaning of each outcome. */
+/** The colour, the name and the meaning of each outcome. @type {Record<string, string[]>} */
 const OUTCOMES = {
 	delivered: ['good', 'delivered', 'the broker has accepted it'],
 	refused: ['bad', 'refused again', 'it is a dead letter again'],
@@ -49,14 +48,18 @@ const NOT_KEPT =
 	'A step has made some of them, and the archive does not have their originals. So a corrected step cannot change them.';
 let isChoosing = false;
 
-/** Sends dead letters again. A redrive would repeat the result of an old step, so this is a resend of the
-    originals if the present steps give another result. `meant` and the result are as in `ask`. */
+/**
+ * Sends dead letters again. A redrive would repeat the result of an old step, so this is a resend of the
+ * originals if the present steps give another result. `meant` and the result are as in `ask`.
+ * @param {LetterSelection} given
+ */
 export async function sendAgain(given) {
 	if (isChoosing) return false;
 	isChoosing = true;
 	const meant = { ...given };
 	const letters = meant.letters ?? [];
 	const archived = letters.filter((letter) => letter.original === 'archived');
+	/** @type {LetterSummary | undefined} */
 	let changed;
 	let why = letters.some((letter) => letter.original === 'not_kept') ? NOT_KEPT : '';
 	try {
@@ -64,24 +67,27 @@ export async function sendAgain(given) {
 			if (!changed && (await stepsHaveChanged(letter))) changed = letter;
 		}
 		if (meant.exact === false) {
-			const { total, total_is_exact: exact } = await get(`/api/v1/dead-letters/total${query(meant.filter)}`, {
+			const { total, total_is_exact: exact } = await get('/api/v1/dead-letters/total', {
+				query: meant.filter,
 				within: 30,
 			});
-			Object.assign(meant, { total, exact });
+			[meant.total, meant.exact] = [total, exact];
 		}
-	} catch (problem) {
-		why = `The page could not check them first. ${problem.message}`;
+	} catch (error) {
+		why = `The page could not check them first. ${Problem.from(error).message}`;
 	}
 	isChoosing = false;
+	/** @type {(letter: LetterSummary, because: string) => Promise<boolean>} */
 	const resend = (letter, because) => {
 		const { route, binding, reason } = letter;
 		// The change of the steps may have nothing to do with dead letters that have another reason.
 		const own = letters.filter((one) => nameOf(one) === nameOf(letter) && one.reason === reason);
+		/** @type {ResendRequest} */
 		const request = meant.filter
 			? { dead_letters: { ...meant.filter, route, binding, reason } }
 			: { dead_letter_ids: own.map((one) => one.id) };
 		const others =
-			own.length < (meant.ids?.length ?? meant.total)
+			own.length < countOf(meant)
 				? ` Only the dead letters of ${nameOf(letter)} with the reason ${reason} are sent: select any others separately.`
 				: '';
 		return askResend([nameOf(letter)], request, { why: because + others, instead: redrive });
@@ -93,13 +99,17 @@ export async function sendAgain(given) {
 		: redrive();
 }
 
+/** @param {LetterSummary} letter */
 async function stepsHaveChanged({ id, route, binding, original_id: originalId }) {
-	let [original, cursor] = [];
+	let original;
+	/** @type {MessagePage['next']} */
+	let cursor;
 	do {
-		const page = await get(
-			`/api/v1/messages${query({ id: originalId, route, binding, state: 'dead_letter', where: 'true', steps: true, cursor })}`,
-			{ within: 60 },
-		);
+		/** @type {MessagePage} */
+		const page = await get('/api/v1/messages', {
+			query: { id: originalId, route, binding, state: 'dead_letter', where: 'true', steps: true, cursor },
+			within: 60,
+		});
 		original ??= page.originals?.[0];
 		const message = page.items.find((item) => item.entry === id);
 		if (message) return Boolean(original && resultOf(original, message)?.hasChanged);
@@ -108,10 +118,14 @@ async function stepsHaveChanged({ id, route, binding, original_id: originalId })
 	return false;
 }
 
-/** Asks for confirmation, makes the change and shows the results. Returns true if something was
-    done. `meant` has `ids`, or `filter` with `total`. It also has `letters`, as far as they are
-    known. `choice` says `why` this is a redrive, and opens a resend `instead`. */
-export function ask(what, meant, choice = {}) {
+/**
+ * Asks for confirmation, makes the change and shows the results. Returns true if something was done.
+ * @param {LetterAction} what
+ * @param {LetterSelection} meant
+ * @param {Choice} choice
+ * @returns {Promise<boolean>}
+ */
+export function ask(what, meant, { why, instead } = {}) {
 	return new Promise((resolve) => {
 		let done = false;
 		const close = () => dialog.close();
@@ -124,19 +138,19 @@ export function ask(what, meant, choice = {}) {
 			},
 		});
 		const { form, wait, sure, said, buttons } = question(what, meant, close, {
-			why: choice.why,
+			why,
 			instead:
-				choice.instead &&
+				instead &&
 				(() => {
 					close();
-					resolve(choice.instead());
+					resolve(instead());
 				}),
 		});
 		form.addEventListener('submit', async (event) => {
 			event.preventDefault();
 			if (sure && !sure.checked) return sure.focus();
 			for (const button of buttons) button.disabled = true;
-			const seconds = Number(wait?.value ?? 0);
+			const seconds = wait ? Number(wait.value) : 0;
 			said.className = 'notice';
 			said.hidden = false;
 			say(said, seconds > 0 ? `Started. Waiting up to ${seconds} s for the results …` : 'Started …');
@@ -146,8 +160,9 @@ export function ask(what, meant, choice = {}) {
 				if (!dialog.isConnected) return;
 				dialog.replaceChildren(...node);
 				dialog.classList.add('wide');
-				dialog.querySelector('h2').focus();
-			} catch (problem) {
+				find(dialog, 'h2').focus();
+			} catch (error) {
+				const problem = Problem.from(error);
 				said.className = 'notice bad';
 				say(
 					said,
@@ -167,9 +182,15 @@ export function ask(what, meant, choice = {}) {
 	});
 }
 
+/**
+ * @param {LetterAction} what
+ * @param {LetterSelection} meant
+ * @param {() => void} close
+ * @param {Choice<void>} choice
+ */
 function question(what, meant, close, { why, instead }) {
 	const redrives = what === 'redrive';
-	const count = meant.ids?.length ?? meant.total;
+	const count = countOf(meant);
 	const text = `${meant.exact === false ? 'at least ' : ''}${many(count, 'dead letter')}`;
 	const title = h('h2', { id: 'ask-title' }, `${redrives ? 'Redrive' : 'Delete'} ${text}?`);
 	const wait = redrives && asJob(meant) === false && select('wait', WAITS, '10');
@@ -208,21 +229,31 @@ function question(what, meant, close, { why, instead }) {
 	return { form, wait, sure, said, buttons: [act, cancel] };
 }
 
-const asJob = (meant) => meant.filter !== undefined && (meant.exact === false || meant.total > AT_ONCE);
+/** @param {LetterSelection} meant */
+const countOf = (meant) => meant.ids?.length ?? meant.total ?? 0;
+/** @param {LetterSelection} meant */
+const asJob = (meant) => meant.filter !== undefined && (meant.exact === false || countOf(meant) > AT_ONCE);
 
-/** Shows which dead letters are meant: the topics of a selection, or the conditions of a filter. */
+/**
+ * Shows which dead letters are meant: the topics of a selection, or the conditions of a filter.
+ * @param {LetterSelection} meant
+ */
 function which(meant) {
 	if (meant.filter) {
-		const parts = Object.entries(meant.filter).flatMap(([name, value]) => [
-			h('dt', {}, words(name)),
-			h(
-				'dd',
-				{},
-				name === 'since' || name === 'until'
-					? h('time', { title: `${value} (UTC)` }, local(value))
-					: h('code', {}, visible(value)),
-			),
-		]);
+		const parts = Object.entries(meant.filter).flatMap(([name, value]) =>
+			value == null
+				? []
+				: [
+						h('dt', {}, words(name)),
+						h(
+							'dd',
+							{},
+							name === 'since' || name === 'until'
+								? h('time', { title: `${value} (UTC)` }, local(value))
+								: h('code', {}, visible(value)),
+						),
+					],
+		);
 		return h('dl', { class: 'facts small-print' }, parts);
 	}
 	const letters = meant.letters ?? [];
@@ -236,20 +267,31 @@ function which(meant) {
 				h('span', { class: 'muted' }, ` at ${letter.route}/${letter.binding}`),
 			),
 		);
-	if (topics.length === 0) return h('p', {}, h('code', {}, meant.ids.join(', ')));
+	if (topics.length === 0) return h('p', {}, h('code', {}, meant.ids?.join(', ')));
 	const more = letters.length - topics.length;
 	return h('ul', { class: 'which' }, topics, more > 0 && h('li', { class: 'muted' }, `and ${number(more)} more`));
 }
 
+/**
+ * @param {LetterAction} what
+ * @param {LetterSelection} meant
+ * @param {number} seconds
+ * @param {() => void} close
+ */
 async function carryOut(what, meant, seconds, close) {
-	if (asJob(meant)) return jobStarted(await startJob(what, meant.filter), close);
-	const body = meant.ids ? { ids: meant.ids } : { filter: meant.filter, limit: AT_ONCE };
-	const wait = what === 'redrive' && seconds > 0 ? seconds : undefined;
-	const answer = await post(`/api/v1/dead-letters/${what}${query({ wait })}`, body, { within: seconds + 60 });
-	return results(what, answer, meant, close);
+	const { ids, filter } = meant;
+	/** @type {RedriveRequest} */
+	const body = asJob(meant) ? { filter, job: true } : ids ? { ids } : { filter, limit: AT_ONCE };
+	const [wait, within] = [seconds > 0 ? String(seconds) : undefined, seconds + 60];
+	const answer =
+		what === 'redrive'
+			? await post('/api/v1/dead-letters/redrive', { query: { wait }, body, within })
+			: await post('/api/v1/dead-letters/delete', { body, within });
+	return 'results' in answer ? results(what, answer.results, meant, close) : jobStarted(close);
 }
 
-function jobStarted(job, close) {
+/** @param {() => void} close */
+function jobStarted(close) {
 	return [
 		h('h2', { id: 'ask-title', tabindex: '-1' }, 'The job has started'),
 		h('p', {}, 'The view Jobs shows its progress. You can cancel it there.'),
@@ -262,11 +304,18 @@ function jobStarted(job, close) {
 	];
 }
 
-/** One row for each dead letter, and a summary. */
-function results(what, answer, meant, close) {
+/**
+ * One row for each dead letter, and a summary.
+ * @param {LetterAction} what
+ * @param {RedriveResult[]} all
+ * @param {LetterSelection} meant
+ * @param {() => void} close
+ */
+function results(what, all, meant, close) {
 	const topics = new Map((meant.letters ?? []).map((letter) => [letter.id, letter.topic]));
+	/** @type {Map<string, number>} */
 	const sums = new Map();
-	const rows = answer.results.map((result) => {
+	const rows = all.map((result) => {
 		const outcome = result.outcome === 'moved' ? (result.verdict ?? 'moved') : result.outcome;
 		const [kind, title, usual] = OUTCOMES[outcome] ?? ['calm', words(outcome), ''];
 		const meaning = result.whereabouts ? visible(localTimes(result.whereabouts)) : usual;
@@ -286,7 +335,7 @@ function results(what, answer, meant, close) {
 					h(
 						'th',
 						{ scope: 'row', class: 'topic' },
-						topics.has(result.id) ? visible(topics.get(result.id)) : '',
+						visible(topics.get(result.id) ?? ''),
 						h('span', { class: 'sub' }, result.id),
 					),
 					h('td', {}, pill(kind, title)),
@@ -304,7 +353,7 @@ function results(what, answer, meant, close) {
 	);
 	announce(summary === '' ? 'There was nothing to do.' : summary);
 	const left = rows.length - LISTED;
-	return [
+	return nodes([
 		h(
 			'h2',
 			{ id: 'ask-title', tabindex: '-1' },
@@ -318,5 +367,5 @@ function results(what, answer, meant, close) {
 			),
 		left > 0 && h('p', { class: 'muted' }, `and ${number(left)} more, which are counted above.`),
 		h('div', { class: 'buttons' }, h('button', { type: 'button', class: 'main', click: close }, 'Close')),
-	].filter(Boolean);
+	]);
 }

@@ -16,14 +16,13 @@ export function alarms() {
 		h('div', { class: 'part-head' }, h('h2', {}, 'Raised alarms'), count),
 		table('Raised alarms', [['Key'], ...COLUMNS.map((title) => [title])], body),
 	);
+	/** @param {BridgeView} bridge */
 	const show = (bridge) => {
 		const rows = (bridge.alarms ?? []).slice(0, SHOWN).map((alarm, place) => ({ ...alarm, place }));
+		const raised = bridge.alarms_raised ?? 0;
 		root.hidden = rows.length === 0;
-		say(
-			count,
-			rows.length < bridge.alarms_raised ? `the newest ${rows.length} of ${number(bridge.alarms_raised)}` : '',
-		);
-		keyed(body, rows, (alarm) => alarm.place, make, update);
+		say(count, rows.length < raised ? `the newest ${rows.length} of ${number(raised)}` : '');
+		keyed(body, rows, (alarm) => String(alarm.place), make, update);
 	};
 	return { root, show };
 }
@@ -37,6 +36,10 @@ function make() {
 	);
 }
 
+/**
+ * @param {HTMLElement} row
+ * @param {AlarmView} alarm
+ */
 function update(row, alarm) {
 	[visible(alarm.key), alarm.route, alarm.cause, alarm.since ? ago(alarm.since) : '–'].forEach((text, place) =>
 		say(row.children[place], text),

@@ -3,6 +3,12 @@
 
 /** Why a call failed. `status` is 0 if the bridge did not answer at all. */
 export class Problem extends Error {
+	/**
+	 * @param {number | undefined} status
+	 * @param {string} title
+	 * @param {string} [detail]
+	 * @param {string | null} [field]
+	 */
 	constructor(status, title, detail, field) {
 		super(detail ? `${title}: ${detail}` : title);
 		this.status = status;
@@ -10,33 +16,65 @@ export class Problem extends Error {
 		this.detail = detail;
 		this.field = field;
 	}
+
+	/**
+	 * What a `catch` has caught. An error of the page itself has no status.
+	 * @param {unknown} error
+	 */
+	static from(error) {
+		return error instanceof Problem
+			? error
+			: new Problem(undefined, error instanceof Error ? error.message : String(error));
+	}
 }
 
 const events = new EventTarget();
 
-/** Calls `listener` whenever the bridge says that the page session has ended. */
+/**
+ * Calls `listener` whenever the bridge says that the page session has ended.
+ * @param {() => void} listener
+ */
 export function whenEnded(listener) {
 	events.addEventListener('ended', listener);
 }
 
 /** Asks the page to load its data now, because the user has changed something. */
 export const changed = () => events.dispatchEvent(new Event('changed'));
+/** @param {() => void} listener */
 export const whenChanged = (listener) => events.addEventListener('changed', listener);
 
-export const get = (path, options) => call('GET', path, undefined, options);
-export const post = (path, body, options) => call('POST', path, body, options);
-export const remove = (path, options) => call('DELETE', path, undefined, options);
+export const get = /** @type {Call<'get'>} */ (call.bind(null, 'GET'));
+export const post = /** @type {Call<'post'>} */ (call.bind(null, 'POST'));
+export const remove = /** @type {Call<'delete'>} */ (call.bind(null, 'DELETE'));
 
+/** @type {RequestInit} */
 const OPTIONS = { credentials: 'same-origin', cache: 'no-store', redirect: 'error', referrerPolicy: 'no-referrer' };
 
-async function call(method, path, body, { within = 15, login = false } = {}) {
+/**
+ * @param {string} path
+ * @param {CallOptions} options
+ */
+function url(path, options) {
+	return (
+		path.replace(/\{(\w+)\}/g, (_, name) => encodeURIComponent(options.path?.[name] ?? '')) + query(options.query ?? {})
+	);
+}
+
+/**
+ * @param {string} method
+ * @param {string} path
+ * @param {CallOptions} options
+ */
+async function call(method, path, options = {}) {
+	const { body, within = 15, login = false } = options;
+	/** @type {Record<string, string>} */
 	const headers = { Accept: 'application/json' };
 	if (method !== 'GET') headers['X-Bridge-Page'] = '1';
 	if (body !== undefined) headers['Content-Type'] = 'application/json';
 	let response;
 	let text;
 	try {
-		response = await fetch(path, {
+		response = await fetch(url(path, options), {
 			method,
 			headers,
 			body: body === undefined ? undefined : JSON.stringify(body),
@@ -45,35 +83,53 @@ async function call(method, path, body, { within = 15, login = false } = {}) {
 		});
 		text = await response.text();
 	} catch (failure) {
-		const late = failure.name === 'TimeoutError';
+		const late = failure instanceof DOMException && failure.name === 'TimeoutError';
 		throw new Problem(0, 'The bridge does not answer', late ? `not within ${within} s` : '');
 	}
 	return decode(response, text, login);
 }
 
-/** Reads a response that has one line of JSON for each record, until it ends or `signal` aborts it.
-    Calls `opened` when the bridge has accepted the request, and `each` with the records that have
-    arrived together. */
-export async function lines(path, signal, opened, each) {
+/**
+ * Reads a response that has one line of JSON for each record, until it ends or `signal` aborts it.
+ * Calls `opened` when the bridge has accepted the request, and `each` with the records that have
+ * arrived together.
+ */
+export const lines = /** @type {StreamingCall} */ (readLines);
+
+/**
+ * @param {string} path
+ * @param {CallOptions} options
+ * @param {AbortSignal} signal
+ * @param {() => void} opened
+ * @param {(records: unknown[]) => void} each
+ */
+async function readLines(path, options, signal, opened, each) {
 	try {
-		const response = await fetch(path, { ...OPTIONS, signal });
+		const response = await fetch(url(path, options), { ...OPTIONS, signal });
 		if (!response.ok) decode(response, await response.text(), false);
 		opened();
+		if (!response.body) return;
 		const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
 		let rest = '';
 		for (let part = await reader.read(); !part.done && !signal.aborted; part = await reader.read()) {
 			const whole = part.value.split('\n');
 			whole[0] = rest + whole[0];
-			rest = whole.pop();
+			rest = whole.pop() ?? '';
 			each(whole.filter(Boolean).map((line) => JSON.parse(line)));
 		}
 	} catch (failure) {
 		throw failure instanceof Problem
 			? failure
-			: new Problem(0, 'The connection to the bridge has ended', failure.message);
+			: new Problem(0, 'The connection to the bridge has ended', Problem.from(failure).message);
 	}
 }
 
+/**
+ * @param {Response} response
+ * @param {string} text
+ * @param {boolean} login
+ * @returns {unknown}
+ */
 function decode(response, text, login) {
 	let answer;
 	try {
@@ -83,12 +139,16 @@ function decode(response, text, login) {
 	}
 	if (response.ok) return answer;
 	if (response.status === 401 && !login) events.dispatchEvent(new Event('ended'));
+	/** @type {Partial<ProblemDetails>} */
 	const { title = `Status ${response.status}`, detail, field } = answer ?? {};
 	throw new Problem(response.status, title, detail, field);
 }
 
-/** A query string of the parameters that are set. */
+/**
+ * A query string of the parameters that are set.
+ * @param {QueryValues} parameters
+ */
 export function query(parameters) {
-	const set = Object.entries(parameters).filter(([, value]) => value !== undefined && value !== '');
-	return set.length === 0 ? '' : `?${new URLSearchParams(set)}`;
+	const set = Object.entries(parameters).filter(([, value]) => value != null && value !== '');
+	return set.length === 0 ? '' : `?${new URLSearchParams(set.map(([name, value]) => [name, String(value)]))}`;
 }

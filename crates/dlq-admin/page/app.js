@@ -1,7 +1,7 @@
 // Which view is shown, who is logged in, and whether the bridge answers.
 
-import { get, post, remove, whenChanged, whenEnded } from './api.js';
-import { announce, field, h, pill, say } from './dom.js';
+import { Problem, get, post, remove, whenChanged, whenEnded } from './api.js';
+import { announce, field, find, h, pill, say, submitted } from './dom.js';
 import { duration, number, setClock, visible } from './format.js';
 import { inject } from './inject.js';
 import { jobs } from './jobs.js';
@@ -14,6 +14,7 @@ import { tail } from './tail.js';
 /** How often the page loads new data while it is visible, in milliseconds. */
 const PACE = 2000;
 
+/** @type {[RegExp, string, (parameters: string) => View][]} */
 const VIEWS = [
 	[/^#\/?(?:\?(.*))?$/, 'overview', overview],
 	[/^#\/tail(?:\?(.*))?$/, 'tail', tail],
@@ -24,12 +25,14 @@ const VIEWS = [
 	[/^#\/test-message(?:\?(.*))?$/, 'test-message', inject],
 ];
 
-const at = (id) => document.getElementById(id);
+/** @param {string} id */
+const at = (id) => find(document, `#${id}`);
 const content = at('content');
 const banner = at('banner');
-/** The view that is shown: `{ root, title, refresh?, outdated? }`. */
+/** The view that is shown. @type {View | undefined} */
 let shown;
 let loggedIn = false;
+/** @type {number | undefined} */
 let timer;
 /** The number of refreshes so far. The page ignores the answer to an older refresh. */
 let turns = 0;
@@ -37,17 +40,16 @@ let lastAnswer = 0;
 
 async function show() {
 	const hash = location.hash || '#/';
-	const [found, name, make] = VIEWS.map(([pattern, ...rest]) => [pattern.exec(hash), ...rest]).find(
-		([match]) => match,
-	) ?? [null, 'nowhere', nowhere];
-	for (const link of document.querySelectorAll('#nav a')) {
+	const [pattern, name, make] = VIEWS.find(([pattern]) => pattern.test(hash)) ?? [undefined, 'nowhere', nowhere];
+	for (const link of at('nav').querySelectorAll('a')) {
 		if (link.dataset.view === name) link.setAttribute('aria-current', 'page');
 		else link.removeAttribute('aria-current');
 	}
-	put(make(found?.[1]));
+	put(make(pattern?.exec(hash)?.[1] ?? ''));
 	await refresh();
 }
 
+/** @param {View} view */
 function put(view) {
 	shown?.root.dispatchEvent(new Event('left'));
 	shown = view;
@@ -69,8 +71,10 @@ function nowhere() {
 	return { root, title: 'Not found' };
 }
 
-/** Loads new data, and does so again after a while as long as the page is visible. `hasChanged`
-    says that the user has just changed something. */
+/**
+ * Loads new data, and does so again after a while as long as the page is visible. `hasChanged`
+ * says that the user has just changed something.
+ */
 async function refresh(hasChanged = false) {
 	if (!loggedIn) return;
 	clearTimeout(timer);
@@ -82,19 +86,20 @@ async function refresh(hasChanged = false) {
 		try {
 			const bridge = await get('/api/v1/bridge');
 			setClock(bridge.now);
-			if (view === shown) await view.refresh?.(bridge, hasChanged);
+			if (view === shown) await view?.refresh?.(bridge, hasChanged);
 			if (isOver()) return;
 			lastAnswer = Date.now();
 			head(bridge);
 			trouble('');
-		} catch (problem) {
+		} catch (error) {
 			if (isOver()) return;
-			failed(problem);
+			failed(Problem.from(error));
 		}
 	}
 	timer = setTimeout(refresh, PACE);
 }
 
+/** @param {Problem} problem */
 function failed(problem) {
 	document.body.classList.add('stale');
 	shown?.outdated?.();
@@ -106,6 +111,7 @@ function failed(problem) {
 	}
 }
 
+/** @param {string} text */
 function trouble(text) {
 	if (text === '') document.body.classList.remove('stale');
 	at('pulse').classList.toggle('off', text !== '');
@@ -114,6 +120,7 @@ function trouble(text) {
 	banner.hidden = text === '';
 }
 
+/** @param {BridgeView} bridge */
 function head(bridge) {
 	say(at('bridge-id'), bridge.id);
 	say(at('bridge-version'), bridge.version);
@@ -127,6 +134,7 @@ function head(bridge) {
 	}
 }
 
+/** @param {LoginResponse} who */
 function enter(who) {
 	loggedIn = true;
 	document.body.dataset.role = who.role;
@@ -138,7 +146,10 @@ function enter(who) {
 	return show();
 }
 
-/** Shows the login. `why` is a message for the user, if there is one. */
+/**
+ * Shows the login. `why` is a message for the user, if there is one.
+ * @param {string} [why]
+ */
 function leave(why) {
 	loggedIn = false;
 	clearTimeout(timer);
@@ -151,9 +162,10 @@ function leave(why) {
 	say(at('pulse'), '');
 	say(at('who'), '');
 	put(login(why));
-	content.querySelector('input').focus();
+	find(content, 'input').focus();
 }
 
+/** @param {string} [why] */
 function login(why) {
 	const token = h('input', {
 		type: 'password',
@@ -165,20 +177,23 @@ function login(why) {
 	});
 	const button = h('button', { class: 'main' }, 'Log in');
 	const said = h('p', { class: 'notice', id: 'login-said', role: 'alert', hidden: !why }, why ?? '');
+	/** @param {string} text */
 	const tell = (text) => {
 		said.className = 'notice bad';
 		said.hidden = false;
 		say(said, text);
 	};
+	/** @param {Event} event */
 	const submit = async (event) => {
 		event.preventDefault();
 		if (button.disabled) return;
 		button.disabled = true;
 		try {
-			const who = await post('/api/v1/session', { token: token.value }, { login: true });
+			const who = await post('/api/v1/session', { body: { token: token.value }, login: true });
 			token.value = '';
 			await enter(who);
-		} catch (problem) {
+		} catch (error) {
+			const problem = Problem.from(error);
 			token.select();
 			token.focus();
 			tell(problem.status === 401 ? 'That is not the token of this bridge.' : problem.message);
@@ -207,12 +222,13 @@ function login(why) {
 
 at('find').addEventListener('submit', (event) => {
 	event.preventDefault();
-	search({ search: event.target.message.value });
+	search({ search: submitted(event).message });
 });
 at('log-out').addEventListener('click', async () => {
 	try {
 		await remove('/api/v1/session', { login: true });
-	} catch (problem) {
+	} catch (error) {
+		const problem = Problem.from(error);
 		// The session has already ended.
 		if (problem.status !== 401) return failed(problem);
 	}
@@ -223,7 +239,7 @@ whenEnded(() => loggedIn && leave('Your session has ended. Log in again to conti
 whenChanged(() => refresh(true));
 addEventListener('hashchange', () => loggedIn && show());
 document.addEventListener('visibilitychange', () => document.visibilityState === 'visible' && refresh());
-document.querySelector('.skip').addEventListener('click', (event) => {
+find(document, '.skip').addEventListener('click', (event) => {
 	event.preventDefault();
 	content.focus();
 });
@@ -232,7 +248,8 @@ async function begin() {
 	let who;
 	try {
 		who = await get('/api/v1/session', { login: true });
-	} catch (problem) {
+	} catch (error) {
+		const problem = Problem.from(error);
 		if (problem.status === 401) return leave();
 		failed(problem);
 		timer = setTimeout(begin, PACE);

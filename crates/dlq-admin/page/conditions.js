@@ -1,7 +1,7 @@
 // The conditions of the bridge, as the bridge reports them: one entry for one cause.
 
 import { query } from './api.js';
-import { h, keyed, mark, say } from './dom.js';
+import { find, h, keyed, mark, say } from './dom.js';
 import { clock, duration, local, many, number, secondsSince, secondsUntil, visible, words, zone } from './format.js';
 import { groups, isTrouble, kindOf, rank } from './model.js';
 import { reconnectButton } from './sessions.js';
@@ -14,8 +14,10 @@ const OF_ONE_TYPE = 3;
 const MORE = 20;
 const DAY = 86_400;
 const CAN_RECONNECT = ['source_down', 'destination_down'];
+/** The bindings that the condition of an entry names now. @type {WeakMap<Element, string[]>} */
+const bindingsOf = new WeakMap();
 
-/** `select(label, routes)` shows these routes in the list of routes. */
+/** @param {SelectRoutes} select */
 export function conditions(select) {
 	const [sign, title, note] = [
 		h('span', { class: 'sign', 'aria-hidden': 'true' }),
@@ -25,17 +27,29 @@ export function conditions(select) {
 	const head = h('div', { class: 'health calm' }, sign, h('div', { role: 'status' }, title, note));
 	const list = h('ul', { class: 'conditions', 'aria-label': 'Conditions' });
 	const root = h('div', { class: 'card' }, head, list);
+	/** @type {Map<string, number>} */
 	const limits = new Map();
+	/** @type {ConditionView[]} */
 	let items = [];
 	let loaded = 0;
 
+	/**
+	 * @param {string} kind
+	 * @param {string} text
+	 * @param {string} more
+	 */
 	function headline(kind, text, more) {
 		head.className = `health ${kind}`;
 		say(title, text);
 		say(note, more);
 	}
 
-	/** `asked` is the time at which the page has sent its request. */
+	/**
+	 * `asked` is the time at which the page has sent its request.
+	 * @param {ConditionView[]} latest
+	 * @param {BridgeView} bridge
+	 * @param {number} asked
+	 */
 	function show(latest, bridge, asked) {
 		[items, loaded] = [latest, asked];
 		display();
@@ -72,28 +86,28 @@ export function conditions(select) {
 		const keys = new Map(
 			[...alike].flatMap(([key, some]) => some.map((condition, place) => [condition, `${key} ${place}`])),
 		);
+		/** @type {({ key: string, condition: ConditionView } | { key: string, type: string, left: number })[]} */
 		const rows = [...groups(items, (condition) => `${condition.severity} ${condition.type}`)].flatMap(
 			([group, all]) => {
 				const limit = limits.get(group) ?? OF_ONE_TYPE;
 				const shown = all.length > limit + 1 ? all.slice(0, limit) : all;
-				const entries = shown.map((condition) => ({ key: keys.get(condition), condition }));
-				return shown === all
-					? entries
-					: [...entries, { key: group, group, type: all[0].type, left: all.length - limit }];
+				const entries = shown.map((condition) => ({ key: keys.get(condition) ?? '', condition }));
+				return shown === all ? entries : [...entries, { key: group, type: all[0].type, left: all.length - limit }];
 			},
 		);
 		keyed(
 			list,
 			rows,
 			(row) => row.key,
-			(row) => (row.condition ? make(row.condition, rows.indexOf(row)) : makeMore(row.group)),
+			(row) => ('condition' in row ? make(row.condition, rows.indexOf(row)) : makeMore(row.key)),
 			(element, row) => {
-				if (row.condition) update(element, row.condition, select);
-				else say(element.firstChild, `${number(row.left)} more of the type “${words(row.type)}”`);
+				if ('condition' in row) update(element, row.condition, select);
+				else say(element.children[0], `${number(row.left)} more of the type “${words(row.type)}”`);
 			},
 		);
 	}
 
+	/** @param {string} group */
 	function makeMore(group) {
 		return h(
 			'li',
@@ -114,12 +128,18 @@ export function conditions(select) {
 	return { root, show, outdated, check };
 }
 
+/**
+ * @param {ConditionView} condition
+ * @param {number} place
+ */
 function make(condition, place) {
+	/** @type {(name: string, ...value: Child[]) => HTMLElement} */
 	const fact = (name, ...value) => h('div', { class: name.toLowerCase() }, h('dt', {}, name), h('dd', {}, value));
 	const reconnect =
 		CAN_RECONNECT.includes(condition.type) && condition.sessions.length === 1
 			? reconnectButton(condition.sessions[0])
 			: undefined;
+	/** @type {HTMLElement} */
 	const element = h(
 		'li',
 		{ 'data-type': condition.type },
@@ -143,7 +163,7 @@ function make(condition, place) {
 				h(
 					'span',
 					{ class: 'unbound' },
-					unboundButtons(() => element.bindings),
+					unboundButtons(() => bindingsOf.get(element) ?? []),
 				),
 			reconnect?.button,
 		),
@@ -152,10 +172,16 @@ function make(condition, place) {
 	return element;
 }
 
+/**
+ * @param {HTMLElement} element
+ * @param {ConditionView} condition
+ * @param {SelectRoutes} select
+ */
 function update(element, condition, select) {
-	const at = (selector) => element.querySelector(selector);
+	/** @param {string} selector */
+	const at = (selector) => find(element, selector);
 	const { summary, since, cause, next_attempt: next, remedy, runbook, routes, bindings } = condition;
-	if (at('.mark')?.title !== condition.severity)
+	if (element.querySelector('.mark')?.getAttribute('title') !== condition.severity)
 		at('.severity').replaceChildren(mark(kindOf(condition), condition.severity));
 	const age = secondsSince(since);
 	const began = age < DAY ? `${clock(since).slice(0, 5)} ${zone(new Date(since))}` : local(since);
@@ -164,7 +190,7 @@ function update(element, condition, select) {
 	Object.assign(at('time'), { dateTime: since, title: `${since} (UTC)` });
 	at('.cause').hidden = !cause && !next;
 	say(at('.cause span'), visible(cause ?? ''));
-	const wait = next && Math.ceil(secondsUntil(next));
+	const wait = next ? Math.ceil(secondsUntil(next)) : 0;
 	say(
 		at('.cause .muted'),
 		next ? `${cause ? ' · ' : ''}next attempt ${wait > 0 ? `in ${duration(wait)}` : 'now'}` : '',
@@ -175,14 +201,14 @@ function update(element, condition, select) {
 	if (advice.textContent !== parts.join(''))
 		advice.replaceChildren(...parts.map((part, place) => (place % 2 === 1 ? h('code', {}, part) : part)));
 	say(at('.runbook'), `· runbook ${runbook}`);
-	element.bindings = bindings;
+	bindingsOf.set(element, bindings);
 	// Messages that wait at another replica are purged there.
-	at('.unbound')?.toggleAttribute('hidden', Boolean(condition.replica));
+	element.querySelector('.unbound')?.toggleAttribute('hidden', Boolean(condition.replica));
 	const affects = at('.affects');
 	affects.hidden = routes.length === 0;
 	say(affects, many(routes.length, 'route'));
 	affects.setAttribute('aria-label', `Show ${affects.textContent}: ${visible(summary)}`);
 	affects.onclick = () => select(visible(summary), routes);
 	const [route, binding] = bindings.length === 1 ? bindings[0].split('/') : [];
-	at('a')?.setAttribute('href', `#/dead-letters${query({ route, binding })}`);
+	element.querySelector('a')?.setAttribute('href', `#/dead-letters${query({ route, binding })}`);
 }

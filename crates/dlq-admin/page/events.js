@@ -5,6 +5,7 @@ import { h, keyed, mark, say } from './dom.js';
 import { local, visible } from './format.js';
 import { groups } from './model.js';
 
+/** @type {Record<string, string>} */
 const KINDS = { error: 'bad', warn: 'warn', info: 'calm' };
 /** The number of events that are shown at first. */
 const FIRST = 10;
@@ -22,11 +23,17 @@ export function events() {
 	});
 	const root = h(
 		'details',
-		{ class: 'folded', toggle: () => root.open && changed() },
+		{
+			class: 'folded',
+			toggle: () => {
+				if (root.open) changed();
+			},
+		},
 		h('summary', {}, h('h2', {}, 'Recent events')),
 		list,
 		h('p', { class: 'paging' }, all),
 	);
+	/** @type {[string, EventView[]][]} */
 	let items = [];
 	let showsAll = false;
 

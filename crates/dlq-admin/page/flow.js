@@ -1,7 +1,7 @@
 // The picture of the flow: sources, routes with their steps, and destinations, with their rates. Its size does not
 // depend on the number of routes, because similar routes are one box, and each column has a limit.
 
-import { h, keyed, mark, say, svg } from './dom.js';
+import { find, h, keyed, mark, say, svg } from './dom.js';
 import { many, number, rate, words } from './format.js';
 import { groups, isTrouble, kindOf, rank, sessionWords, sums, total, worse, worstFirst } from './model.js';
 
@@ -11,7 +11,7 @@ const BOXES = 5;
 const STEPS = 5;
 const TITLES = ['Sources', 'Routes', 'Destinations'];
 
-/** `select(label, routes)` shows these routes in the list of routes. */
+/** @param {SelectRoutes} select */
 export function flow(select) {
 	const columns = TITLES.map((title) => h('ul', { 'aria-label': `${title} in the flow` }));
 	const wires = [0, 1].map(() => svg('svg', { viewBox: '0 0 100 100', preserveAspectRatio: 'none' }));
@@ -33,10 +33,11 @@ export function flow(select) {
 		whole,
 	);
 
+	/** @param {Model} model */
 	function show(model) {
 		const { boxes, counts, intake, output } = layout(model);
 		boxes.forEach((column, place) => {
-			say(titles[place].lastChild, number(counts[place]));
+			say(titles[place].children[0], number(counts[place]));
 			keyed(
 				columns[place],
 				column,
@@ -50,14 +51,17 @@ export function flow(select) {
 		draw(wires[1], output, most, boxes[1], boxes[2]);
 		const { condition } = model;
 		whole.hidden = !isTrouble(condition);
-		columns[1].className = whole.hidden ? '' : `in-${kindOf(condition)}`;
-		if (!whole.hidden)
+		columns[1].className = !condition || whole.hidden ? '' : `in-${kindOf(condition)}`;
+		if (condition && !whole.hidden)
 			whole.replaceChildren(mark(kindOf(condition), condition.severity), `The whole bridge: ${words(condition.type)}`);
 	}
 	return { root, show };
 }
 
-/** The boxes of the three columns, and the lines between them. */
+/**
+ * The boxes of the three columns, and the lines between them.
+ * @param {Model} model
+ */
 function layout({ routes, bindings, ofSource, ofDestination }) {
 	const bySource = groups(routes, (route) => route.session);
 	const byDestination = groups(bindings, (binding) => binding.session);
@@ -78,9 +82,12 @@ function layout({ routes, bindings, ofSource, ofDestination }) {
 	const [source, destination] = [sources, destinations].map(
 		(boxes) => new Map(boxes.flatMap((box, place) => box.members.map((member) => [member.session, place]))),
 	);
-	const from = (route) => source.get(route.session);
-	const to = (route) => [...new Set(route.destinations.map((name) => destination.get(name)))].sort();
+	/** @param {Route} route */
+	const from = (route) => source.get(route.session) ?? 0;
+	/** @param {Route} route */
+	const to = (route) => [...new Set(route.destinations.map((name) => destination.get(name) ?? 0))].sort();
 	// Few lines cross if a box is at the height of its sources and its destinations.
+	/** @param {Route} route */
 	const height = (route) =>
 		(from(route) + 0.5) / sources.length + mean(to(route), (place) => place + 0.5) / destinations.length;
 	const middle = routeBoxes(routes, from, to)
@@ -102,6 +109,7 @@ function layout({ routes, bindings, ofSource, ofDestination }) {
 
 	const placed = middle.flatMap((box, place) => box.members.map((route) => ({ route, place })));
 	return {
+		/** @type {FlowBox[][]} */
 		boxes: [sources, middle, destinations],
 		counts: [bySource.size, routes.length, byDestination.size],
 		intake: lines(
@@ -116,7 +124,7 @@ function layout({ routes, bindings, ofSource, ofDestination }) {
 			placed.flatMap(({ route, place }) =>
 				route.bindings.map((binding) => ({
 					from: place,
-					to: destination.get(binding.session),
+					to: destination.get(binding.session) ?? 0,
 					rate: binding.rates?.delivered,
 					condition: binding.condition,
 				})),
@@ -125,14 +133,20 @@ function layout({ routes, bindings, ofSource, ofDestination }) {
 	};
 }
 
-/** The steps of one route in their order, and then those of its bindings. A box with several routes only
-    says how many of them have steps. */
+/**
+ * The steps of one route in their order, and then those of its bindings. A box with several routes only
+ * says how many of them have steps.
+ * @param {Route[]} routes
+ */
 function stepsOf(routes) {
+	/** @param {Route} route */
 	const names = ({ bindings }) => {
 		const steps = bindings.flatMap(({ binding, steps: own = [] }) =>
 			own.map(({ step }) => {
 				const [owner, , kind] = step.split('.');
-				return owner === 'route' ? [step, kind] : [`${binding} ${step}`, `${binding}: ${kind}`];
+				return /** @type {[string, string]} */ (
+					owner === 'route' ? [step, kind] : [`${binding} ${step}`, `${binding}: ${kind}`]
+				);
 			}),
 		);
 		return [...new Map(steps).values()];
@@ -144,11 +158,18 @@ function stepsOf(routes) {
 	return steps.length > STEPS ? [...steps.slice(0, STEPS - 1), `${steps.length - STEPS + 1} more`] : steps;
 }
 
+/** @type {<T>(items: T[], pick: (item: T) => number) => number} */
 const mean = (items, pick) => total(items, pick) / Math.max(1, items.length);
 
-/** Routes with the same type of condition share a box. The healthy routes get the remaining boxes,
-    in the finest grouping that fits. */
+/**
+ * Routes with the same type of condition share a box. The healthy routes get the remaining boxes,
+ * in the finest grouping that fits.
+ * @param {Route[]} routes
+ * @param {(route: Route) => number} from
+ * @param {(route: Route) => number[]} to
+ */
 function routeBoxes(routes, from, to) {
+	/** @param {Route[]} members */
 	const conditionOf = ([route]) => route.condition;
 	if (routes.length <= BOXES)
 		return limited(
@@ -159,7 +180,7 @@ function routeBoxes(routes, from, to) {
 	const marked = limited(
 		groups(
 			routes.filter((route) => route.condition),
-			({ condition }) => `${condition.severity} ${condition.type}`,
+			({ condition }) => `${condition?.severity} ${condition?.type}`,
 		),
 		BOXES - 1,
 		conditionOf,
@@ -167,24 +188,25 @@ function routeBoxes(routes, from, to) {
 	const healthy = routes.filter((route) => !route.condition);
 	const room = BOXES - marked.length;
 	const groupings = [
-		(route) => `${from(route)} to ${to(route)}`,
-		(route) => `from ${from(route)}`,
-		() => 'all healthy',
-	].map((key) => groups(healthy, key));
-	// With many sources and destinations, one box for each source would draw a line between all of them.
-	const isClear = (grouping) => total([...grouping.values()], (own) => new Set(own.flatMap(to)).size) <= 2 * BOXES;
-	return [
-		...marked,
-		...limited(
-			groupings.find((grouping) => grouping.size <= room && isClear(grouping)),
-			room,
-			conditionOf,
-		),
+		groups(healthy, (route) => `${from(route)} to ${to(route)}`),
+		groups(healthy, (route) => `from ${from(route)}`),
 	];
+	// With many sources and destinations, one box for each source would draw a line between all of them.
+	/** @param {Map<string, Route[]>} grouping */
+	const isClear = (grouping) => total([...grouping.values()], (own) => new Set(own.flatMap(to)).size) <= 2 * BOXES;
+	const finest = groupings.find((grouping) => grouping.size <= room && isClear(grouping));
+	return [...marked, ...limited(finest ?? groups(healthy, () => 'all healthy'), room, conditionOf)];
 }
 
-/** One box for each group, and `most` boxes at most. Groups with a condition and large groups keep
-    their box, and the others share the last one. Rates are not compared, so that boxes do not jump. */
+/**
+ * One box for each group, and `most` boxes at most. Groups with a condition and large groups keep
+ * their box, and the others share the last one. Rates are not compared, so that boxes do not jump.
+ * @template T
+ * @param {Map<string, T[]>} grouped
+ * @param {number} most
+ * @param {(members: T[]) => Worst} conditionOf
+ * @returns {FlowGroup<T>[]}
+ */
 function limited(grouped, most, conditionOf) {
 	const boxes = [...grouped].map(([key, members]) => ({ key, members, condition: conditionOf(members) }));
 	if (boxes.length <= most) return boxes;
@@ -206,7 +228,10 @@ function limited(grouped, most, conditionOf) {
 	];
 }
 
-/** One line for each pair of boxes. A line with a condition comes last, so that it is on top. */
+/**
+ * One line for each pair of boxes. A line with a condition comes last, so that it is on top.
+ * @param {FlowLine[]} parts
+ */
 function lines(parts) {
 	const merged = [...groups(parts, (part) => `${part.from} ${part.to}`)].map(([key, same]) => ({
 		...same[0],
@@ -233,7 +258,13 @@ function makeBox() {
 	);
 }
 
-function showBox({ firstChild: button }, box, select) {
+/**
+ * @param {HTMLElement} item
+ * @param {FlowBox} box
+ * @param {SelectRoutes} select
+ */
+function showBox(item, box, select) {
+	const button = find(item, 'button');
 	const [title, speed, about, queued, chain] = button.children;
 	const { condition } = box;
 	button.className = ['node', condition && `is-${kindOf(condition)}`, box.isStack && 'stack'].filter(Boolean).join(' ');
@@ -245,7 +276,7 @@ function showBox({ firstChild: button }, box, select) {
 		about,
 		condition ? `${box.isMixed ? 'some: ' : ''}${box.isSession ? sessionWords(condition) : words(condition.type)}` : '',
 	);
-	say(queued, box.queued > 0 ? `${number(box.queued)} queued` : '');
+	say(queued, box.queued ? `${number(box.queued)} queued` : '');
 	keyed(
 		chain,
 		[...(box.steps ?? []).entries()],
@@ -254,15 +285,23 @@ function showBox({ firstChild: button }, box, select) {
 		(element, [place, name]) => {
 			say(element, name);
 			// The steps of two bindings do not follow each other.
-			const [owner, before] = [name, box.steps[place - 1]].map((step) => step?.match(/^(.*):/)?.[1]);
+			const [owner, before] = [name, box.steps?.[place - 1]].map((step) => step?.match(/^(.*):/)?.[1]);
 			element.classList.toggle('beside', Boolean(before) && before !== owner);
 		},
 	);
 }
 
-/** The width of a line shows its rate, compared with the `most` of all lines. */
+/**
+ * The width of a line shows its rate, compared with the `most` of all lines.
+ * @param {SVGElement} element
+ * @param {ReturnType<typeof lines>} all
+ * @param {number} most
+ * @param {FlowBox[]} left
+ * @param {FlowBox[]} right
+ */
 function draw(element, all, most, left, right) {
 	// The boxes of a column have rows of equal height, so nothing has to be measured.
+	/** @type {(place: number, boxes: FlowBox[]) => string} */
 	const middle = (place, boxes) => (((place + 0.5) * 100) / boxes.length).toFixed(2);
 	keyed(
 		element,
@@ -275,7 +314,7 @@ function draw(element, all, most, left, right) {
 			path.setAttribute('stroke-width', (2 + 5 * Math.sqrt(line.rate / most)).toFixed(1));
 			path.setAttribute(
 				'class',
-				[isTrouble(line.condition) && `is-${kindOf(line.condition)}`, line.rate === 0 && 'idle']
+				[line.condition && isTrouble(line.condition) && `is-${kindOf(line.condition)}`, line.rate === 0 && 'idle']
 					.filter(Boolean)
 					.join(' '),
 			);

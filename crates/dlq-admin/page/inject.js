@@ -1,9 +1,10 @@
 // Sends a test message to all bindings of a route, or to one of them.
 
-import { get, post } from './api.js';
+import { Problem, get, post } from './api.js';
 import { announce, field, h, pill, select, table } from './dom.js';
 import { visible, words } from './format.js';
 
+/** @type {Record<string, string>} */
 const VERDICTS = { delivered: 'good', refused: 'bad', deferred: 'warn', dropped: 'bad', queued: 'busy' };
 
 export function inject() {
@@ -29,6 +30,7 @@ export function inject() {
 	const retain = h('input', { type: 'checkbox', name: 'retain', id: 'f-retain' });
 	const send = h('button', { class: 'main needs-admin', disabled: true }, 'Send');
 	const said = h('div', { class: 'result' });
+	/** @type {RouteView[]} */
 	let known = [];
 
 	const targets = () => {
@@ -43,19 +45,28 @@ export function inject() {
 	};
 	route.addEventListener('change', targets);
 
+	/** @param {Event} event */
 	const submit = async (event) => {
 		event.preventDefault();
 		if (send.disabled) return;
 		send.disabled = true;
 		said.replaceChildren(h('p', { class: 'notice' }, 'Sent. Waiting up to 10 s for the results …'));
 		try {
-			const message = { topic: topic.value, payload: payload.value, qos: Number(qos.value), retain: retain.checked };
-			if (to.value !== '') message.binding = to.value;
-			const answer = await post(`/api/v1/routes/${encodeURIComponent(route.value)}/inject?wait=10`, message, {
+			const answer = await post('/api/v1/routes/{route}/inject', {
+				path: { route: route.value },
+				query: { wait: '10' },
+				body: {
+					topic: topic.value,
+					payload: payload.value,
+					qos: Number(qos.value),
+					retain: retain.checked,
+					binding: to.value || undefined,
+				},
 				within: 60,
 			});
 			said.replaceChildren(...outcome(route.value, answer));
-		} catch (problem) {
+		} catch (error) {
+			const problem = Problem.from(error);
 			said.replaceChildren(
 				h(
 					'p',
@@ -103,13 +114,17 @@ export function inject() {
 	return { root, title: 'Test message', refresh };
 }
 
+/**
+ * @param {string} route
+ * @param {InjectResponse} answer
+ */
 function outcome(route, answer) {
 	const rows = answer.bindings.map((one) =>
 		h(
 			'tr',
 			{},
 			h('th', { scope: 'row' }, `${route}/${one.binding}`),
-			h('td', {}, pill(VERDICTS[one.verdict] ?? 'calm', one.verdict ? words(one.verdict) : 'queued')),
+			h('td', {}, pill(VERDICTS[one.verdict ?? ''] ?? 'calm', one.verdict ? words(one.verdict) : 'queued')),
 			h(
 				'td',
 				{},

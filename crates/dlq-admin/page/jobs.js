@@ -1,18 +1,19 @@
 // The jobs that resend messages, or redrive or delete many dead letters: their progress, and how to
 // cancel them.
 
-import { get, post } from './api.js';
-import { announce, cell, h, keyed, pill, say, table } from './dom.js';
+import { Problem, get, post } from './api.js';
+import { announce, cell, childrenOf, find, h, keyed, pill, say, table } from './dom.js';
 import { local, localTimes, many, number, visible, words } from './format.js';
 
+/** @type {Record<string, string>} */
 const STATES = { running: 'busy', done: 'good', cancelled: 'warn', interrupted: 'warn', failed: 'bad' };
 
-/** Starts a job for all dead letters that match `filter`. */
-export const startJob = (kind, filter) => post(`/api/v1/dead-letters/${kind}`, { filter, job: true });
-
-/** What became of the messages that a job has queued, in words. */
+/**
+ * What became of the messages that a job has queued, in words.
+ * @param {JobView} job
+ */
 export function outcomes(job) {
-	const { queued, delivered, refused, deferred, dropped } = job.outcomes;
+	const { queued = 0, delivered = 0, refused = 0, deferred = 0, dropped = 0 } = job.outcomes ?? {};
 	if (job.deleted)
 		return `${job.dry_run ? 'dry run: ' : ''}${number(job.deleted.waiting)} waiting, ${many(job.deleted.dead_letters, 'dead letter')}, ${number(job.deleted.archived)} archived`;
 	if (job.dry_run) return `dry run: ${number(queued)} would be sent`;
@@ -45,14 +46,15 @@ export function jobs() {
 		list,
 	);
 
+	/** @param {JobView} job */
 	const cancel = async (job) => {
 		try {
-			await post(`/api/v1/jobs/${encodeURIComponent(job.id)}/cancel`);
+			await post('/api/v1/jobs/{id}/cancel', { path: { id: job.id } });
 			said.hidden = true;
 			announce('The job is cancelled. What it has already done is not undone.');
 			await refresh();
-		} catch (problem) {
-			say(said, problem.message);
+		} catch (error) {
+			say(said, Problem.from(error).message);
 			said.hidden = false;
 		}
 	};
@@ -91,7 +93,7 @@ export function jobs() {
 			);
 		}
 		keyed(
-			list.querySelector('tbody'),
+			find(list, 'tbody'),
 			items,
 			(job) => job.id,
 			(job) => make(job, cancel),
@@ -101,6 +103,10 @@ export function jobs() {
 	return { root, title: 'Jobs', refresh };
 }
 
+/**
+ * @param {JobView} job
+ * @param {(job: JobView) => void} cancel
+ */
 function make(job, cancel) {
 	return h(
 		'tr',
@@ -125,8 +131,12 @@ function make(job, cancel) {
 	);
 }
 
+/**
+ * @param {HTMLElement} row
+ * @param {JobView} job
+ */
 function display(row, job) {
-	const [, state, progress, done, failed, result, , acts] = row.children;
+	const [, state, progress, done, failed, result, , acts] = childrenOf(row);
 	if (state.dataset.is !== job.state) {
 		state.dataset.is = job.state;
 		state.replaceChildren(pill(STATES[job.state] ?? 'calm', job.state));
@@ -134,7 +144,7 @@ function display(row, job) {
 		if (state.dataset.seen) announce(`The ${job.kind} is ${job.state}: ${number(job.done)} of ${number(job.matched)}.`);
 		state.dataset.seen = '1';
 	}
-	const [bar, text] = progress.children;
+	const [bar, text] = [find(progress, 'progress'), find(progress, 'span')];
 	bar.max = Math.max(1, job.among);
 	bar.value = job.state === 'done' ? bar.max : job.looked_at;
 	const held = job.held_up.map(({ route, binding, by }) => ` · held up at ${route}/${binding}: ${words(by)}`);
@@ -143,8 +153,8 @@ function display(row, job) {
 	const left = Object.entries(job.failed);
 	say(failed, left.length === 0 ? '–' : left.map(([word, count]) => `${number(count)} ${words(word)}`).join(', '));
 	failed.classList.toggle('nothing', left.length === 0);
-	say(result.firstChild, outcomes(job) || '–');
-	say(result.lastChild, visible(localTimes(job.notes.join('; '))));
-	acts.firstChild.hidden = job.state !== 'running';
+	say(result.children[0], outcomes(job) || '–');
+	say(result.children[1], visible(localTimes(job.notes?.join('; ') ?? '')));
+	find(acts, 'button').hidden = job.state !== 'running';
 	row.title = job.ended ? `ended ${local(job.ended)}, ${many(job.done, 'entry', 'entries')}` : '';
 }

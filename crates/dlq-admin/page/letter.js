@@ -1,7 +1,7 @@
 // Shows one dead letter with its payload. The audit log of the bridge records each read.
 
 import { ask, sendAgain } from './act.js';
-import { get } from './api.js';
+import { Problem, get } from './api.js';
 import { announce, h, pill, say } from './dom.js';
 import { ago, bytes, fromBase64, hex, local, many, number, visible, visibleLines } from './format.js';
 import { latestList, listedLetter } from './letters.js';
@@ -9,6 +9,7 @@ import { latestList, listedLetter } from './letters.js';
 /** A payload may have megabytes. Only this many bytes are shown at first. */
 const SHOWN = 16 * 1024;
 
+/** @param {string} escaped */
 export function letter(escaped) {
 	const id = decodeURIComponent(escaped);
 	const body = h('div', { class: 'loading', 'aria-busy': 'true' }, 'Asking the bridge …');
@@ -27,11 +28,12 @@ export function letter(escaped) {
 		if (asked) return;
 		try {
 			const row = document.body.dataset.role === 'viewer' ? listedLetter(id) : undefined;
-			const whole = row ?? (await get(`/api/v1/dead-letters/${encodeURIComponent(id)}`));
+			const whole = row ?? (await get('/api/v1/dead-letters/{id}', { path: { id } }));
 			asked = true;
 			say(title, visible(whole.topic));
 			body.replaceChildren(...parts(whole));
-		} catch (problem) {
+		} catch (error) {
+			const problem = Problem.from(error);
 			if (problem.status === 401 || problem.status === 0) throw problem;
 			asked = true;
 			body.replaceChildren(h('p', { class: 'notice bad', role: 'alert' }, problem.detail ?? problem.message));
@@ -42,7 +44,9 @@ export function letter(escaped) {
 	return { root, title: 'Dead letter', refresh };
 }
 
+/** @param {ShownLetter} whole */
 function parts(whole) {
+	/** @param {LetterAction} what */
 	const act = async (what) => {
 		const meant = { ids: [whole.id], letters: [whole] };
 		if (
@@ -64,11 +68,10 @@ function parts(whole) {
 			h(
 				'p',
 				{},
-				pill(whole.code === undefined ? 'calm' : 'bad', whole.reason),
+				pill(whole.code == null ? 'calm' : 'bad', whole.reason),
 				' at ',
 				h('b', {}, `${whole.route}/${whole.binding}`),
-				whole.code !== undefined &&
-					h('span', { class: 'muted' }, ` · code 0x${whole.code.toString(16).padStart(2, '0')}`),
+				whole.code != null && h('span', { class: 'muted' }, ` · code 0x${whole.code.toString(16).padStart(2, '0')}`),
 			),
 			whole.reason_string &&
 				h('blockquote', {}, h('span', { class: 'muted' }, 'Details: '), visible(whole.reason_string)),
@@ -85,24 +88,29 @@ function parts(whole) {
 			{ class: 'split' },
 			whole.payload === undefined
 				? h('p', { class: 'empty' }, `Your role does not show payloads. This one has ${bytes(whole.payload_bytes)}.`)
-				: payload(whole),
+				: payload(whole.payload, whole.payload_text ?? undefined),
 			facts(whole),
 		),
 	];
 }
 
-function payload(whole) {
-	const data = fromBase64(whole.payload);
+/**
+ * @param {string} base64
+ * @param {string | undefined} utf8
+ */
+function payload(base64, utf8) {
+	const data = fromBase64(base64);
+	/** @type {Map<string, (most: number) => string>} */
 	const views = new Map();
-	const pretty = asJson(whole.payload_text);
+	const pretty = asJson(utf8);
 	if (pretty !== undefined) views.set('JSON', () => pretty);
-	if (whole.payload_text !== undefined) views.set('Text', () => whole.payload_text);
+	if (utf8 !== undefined) views.set('Text', () => utf8);
 	views.set('Hex', (most) => hex(data.subarray(0, most / 4)));
 	const area = h('pre', { class: 'payload', tabindex: 0, role: 'region', 'aria-label': 'Payload' });
 	const more = h('button', { type: 'button', class: 'small', hidden: true }, 'Show all of it');
 	let now = [...views.keys()][0];
 	const display = (most = SHOWN) => {
-		const text = views.get(now)(most);
+		const text = views.get(now)?.(most) ?? '';
 		const cut = text.length > most || (now === 'Hex' && data.length > most / 4);
 		say(area, now === 'Hex' ? text : visibleLines(text.slice(0, most)));
 		if (data.length === 0) area.replaceChildren(h('span', { class: 'muted' }, 'empty'));
@@ -131,10 +139,10 @@ function payload(whole) {
 		{
 			type: 'button',
 			class: 'small',
-			hidden: whole.payload_text === undefined || !navigator.clipboard,
+			hidden: utf8 === undefined || !navigator.clipboard,
 			click: async () => {
 				try {
-					await navigator.clipboard.writeText(whole.payload_text);
+					await navigator.clipboard.writeText(utf8 ?? '');
 					announce('The payload is copied.');
 					say(copy, 'Copied');
 				} catch {
@@ -152,7 +160,7 @@ function payload(whole) {
 			'div',
 			{ class: 'card-head' },
 			h('h2', {}, 'Payload'),
-			h('span', { class: 'muted' }, bytes(data.length), whole.payload_text === undefined ? ' · not UTF-8' : ''),
+			h('span', { class: 'muted' }, bytes(data.length), utf8 === undefined ? ' · not UTF-8' : ''),
 			h('fieldset', { class: 'choice' }, h('legend', { class: 'unseen' }, 'Show the payload as'), choices),
 			copy,
 		),
@@ -161,7 +169,9 @@ function payload(whole) {
 	);
 }
 
-/** The text with indentation, if it is JSON. Only spaces change: numbers stay as they are written.
+/**
+ * The text with indentation, if it is JSON. Only spaces change: numbers stay as they are written.
+ * @param {string | undefined} text
  */
 function asJson(text) {
 	if (text === undefined || !/^\s*[[{]/.test(text)) return undefined;
@@ -176,6 +186,7 @@ function asJson(text) {
 /** Without a limit, the indented text of a deeply nested payload freezes the browser. */
 const MAX_INDENT = 32;
 
+/** @param {string} text */
 function indented(text) {
 	let depth = 0;
 	const line = () => `\n${'  '.repeat(Math.min(depth, MAX_INDENT))}`;
@@ -198,20 +209,24 @@ function indented(text) {
 		.join('');
 }
 
+/** @param {ShownLetter} whole */
 function facts(whole) {
+	/** @param {string} text */
 	const when = (text) => [
 		h('time', { datetime: text, title: `${text} (UTC)` }, local(text)),
 		h('span', { class: 'muted' }, ` ${ago(text)}`),
 	];
+	/** @param {string} text */
 	const code = (text) => h('code', {}, visible(text));
 	const { properties = { user_properties: [] } } = whole;
+	/** @param {Child[][]} pairs */
 	const list = (pairs) =>
 		h(
 			'dl',
 			{ class: 'facts' },
 			pairs
-				.filter(([, value]) => value !== undefined && value !== false)
-				.flatMap(([name, value]) => [h('dt', {}, name), h('dd', {}, [value].flat())]),
+				.filter(([, value]) => value != null && value !== false)
+				.flatMap(([name, value]) => [h('dt', {}, name), h('dd', {}, value)]),
 		);
 	return h(
 		'section',
@@ -235,20 +250,15 @@ function facts(whole) {
 			],
 			[
 				'Caused by',
-				whole.cause?.redrives > 0 && [
-					code(whole.cause.message_id),
-					h('span', { class: 'sub' }, `redriven ${many(whole.cause.redrives, 'time')}`),
-				],
+				whole.cause &&
+					whole.cause.redrives > 0 && [
+						code(whole.cause.message_id),
+						h('span', { class: 'sub' }, `redriven ${many(whole.cause.redrives, 'time')}`),
+					],
 			],
-			[
-				'Payload format',
-				properties.payload_format === undefined ? undefined : ['bytes', 'UTF-8'][properties.payload_format],
-			],
+			['Payload format', properties.payload_format == null ? undefined : ['bytes', 'UTF-8'][properties.payload_format]],
 			['Content type', properties.content_type && code(properties.content_type)],
-			[
-				'Expiry',
-				properties.message_expiry !== undefined && `${number(properties.message_expiry)} s when it was received`,
-			],
+			['Expiry', properties.message_expiry != null && `${number(properties.message_expiry)} s when it was received`],
 			['Response topic', properties.response_topic && code(properties.response_topic)],
 			['Correlation data', properties.correlation_data && code(hex(fromBase64(properties.correlation_data)).trim())],
 			...properties.user_properties.map(([name, value]) => [h('code', {}, visible(name)), visible(value)]),

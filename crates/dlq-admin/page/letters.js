@@ -1,8 +1,8 @@
 // The list of dead letters: search, selection, and the buttons to send again and to delete.
 
-import { get, query } from './api.js';
+import { Problem, get, query } from './api.js';
 import { ask, sendAgain } from './act.js';
-import { announce, cell, field, h, pill, say, table } from './dom.js';
+import { announce, cell, field, find, h, pill, say, submitted, table } from './dom.js';
 import { ago, bytes, local, many, number, visible } from './format.js';
 import { searched } from './messages.js';
 import { earlier, period, periodFields } from './period.js';
@@ -10,8 +10,10 @@ import { earlier, period, periodFields } from './period.js';
 const PAGE = 50;
 /** How many of the largest groups are shown. */
 const GROUPS = 5;
-/** The reasons of the bridge itself, and the most frequent ones of brokers. Any other reason can be
-    typed. */
+/**
+ * The reasons of the bridge itself, and the most frequent ones of brokers. Any other reason can be
+ * typed.
+ */
 const REASONS = [
 	'not_authorized',
 	'payload_format_invalid',
@@ -50,16 +52,21 @@ const COLUMNS = [
 /** The address of the latest list, for the link back from a single dead letter. */
 let latest = '#/dead-letters';
 export const latestList = () => latest;
-/** The rows of the latest list. A role that may not read payloads gets a dead letter only in a list. */
+/**
+ * The rows of the latest list. A role that may not read payloads gets a dead letter only in a list.
+ * @type {DeadLetterView[]}
+ */
 let listed = [];
+/** @param {string} id */
 export const listedLetter = (id) => listed.find((letter) => letter.id === id);
 export const forgetLetters = () => {
 	listed = [];
 };
 
+/** @param {string} hash */
 export function letters(hash) {
 	latest = location.hash;
-	const wanted = Object.fromEntries(new URLSearchParams(hash ?? ''));
+	const wanted = Object.fromEntries(new URLSearchParams(hash));
 	const form = filterForm(wanted);
 	const list = h('div', { class: 'loading', 'aria-busy': 'true' }, 'Asking the bridge …');
 	const count = h('p', { class: 'found', 'aria-live': 'polite' });
@@ -70,9 +77,11 @@ export function letters(hash) {
 		'The list has changed: load it again',
 	);
 	const summary = h('ul', { class: 'which groups', 'aria-label': 'By reason', hidden: true });
+	/** @type {Map<string, DeadLetterView>} */
 	const chosen = new Map();
 	const tools = toolbar();
-	const here = { cursor: undefined, before: [], page: undefined, asked: undefined, all: undefined };
+	/** @type {LetterList} */
+	const here = { before: [] };
 	const root = h(
 		'section',
 		{},
@@ -84,21 +93,26 @@ export function letters(hash) {
 		tools.paging,
 	);
 
-	/** The filter changes only together with the list, because "Delete all" uses it. */
+	/**
+	 * The filter changes only together with the list, because "Delete all" uses it.
+	 * @param {DeadLetterPage['next']} [cursor]
+	 * @param {MessageQuery | null} [kept]
+	 */
 	async function load(cursor, kept = here.asked) {
 		list.setAttribute('aria-busy', 'true');
 		try {
 			// Use the clock of the bridge, because the clock of this machine may be wrong.
 			const { now, dead_letters: known } = await get('/api/v1/bridge');
 			const asked = kept ?? filterOf(wanted, now);
-			const page = await get(`/api/v1/dead-letters${query({ ...asked, limit: PAGE, cursor })}`);
+			const page = await get('/api/v1/dead-letters', { query: { ...asked, limit: PAGE, cursor } });
 			Object.assign(here, { cursor, page, asked, known, until: earlier(asked.until, now) });
 			listed = page.items;
 			newer.hidden = true;
 			chosen.clear();
 			display(page);
 			if (!cursor) loadGroups(asked);
-		} catch (problem) {
+		} catch (error) {
+			const problem = Problem.from(error);
 			if (problem.status === 401) return;
 			here.refused = problem.status === 422;
 			list.className = '';
@@ -121,14 +135,16 @@ export function letters(hash) {
 	/** A request for a page searches topics only for a moment. This request counts all of them. */
 	async function countAll() {
 		const { page } = here;
+		if (!page) return;
 		whole.disabled = true;
 		say(count, 'Counting …');
 		try {
-			const total = await get(`/api/v1/dead-letters/total${query(here.asked)}`, { within: 30 });
+			const total = await get('/api/v1/dead-letters/total', { query: here.asked, within: 30 });
 			if (here.page !== page) return;
 			Object.assign(page, total);
 			tools.show(page);
-		} catch (problem) {
+		} catch (error) {
+			const problem = Problem.from(error);
 			if (problem.status !== 401) announce(problem.message);
 		} finally {
 			whole.disabled = false;
@@ -136,8 +152,9 @@ export function letters(hash) {
 		}
 	}
 
+	/** @param {DeadLetterPage} page */
 	function sayTotal(page) {
-		const narrowed = Object.keys(here.asked).length > 0;
+		const narrowed = Object.keys(here.asked ?? {}).length > 0;
 		whole.hidden = page.total_is_exact;
 		say(
 			count,
@@ -145,8 +162,9 @@ export function letters(hash) {
 		);
 	}
 
+	/** @param {DeadLetterPage} page */
 	function display(page) {
-		const narrowed = Object.keys(here.asked).length > 0;
+		const narrowed = Object.keys(here.asked ?? {}).length > 0;
 		list.className = '';
 		sayTotal(page);
 		list.replaceChildren(...(page.items.length > 0 ? [rows(page)] : [nothing(page, narrowed)]));
@@ -159,7 +177,7 @@ export function letters(hash) {
 				),
 			);
 			for (const id of page.unreadable)
-				list.firstChild.append(
+				list.children[0].append(
 					' ',
 					h(
 						'button',
@@ -171,18 +189,22 @@ export function letters(hash) {
 		tools.show(page);
 	}
 
-	/** Counting may take a second, so the list does not wait for it. */
+	/**
+	 * Counting may take a second, so the list does not wait for it.
+	 * @param {MessageQuery} asked
+	 */
 	async function loadGroups(asked) {
 		try {
-			const { items } = await get(`/api/v1/dead-letters/groups${query(asked)}`);
+			const { items } = await get('/api/v1/dead-letters/groups', { query: asked });
 			if (here.asked !== asked) return;
 			summary.replaceChildren(...items.slice(0, GROUPS).map(group));
-		} catch (problem) {
-			summary.replaceChildren(h('li', { class: 'muted' }, `Cannot count by reason. ${problem.message}`));
+		} catch (error) {
+			summary.replaceChildren(h('li', { class: 'muted' }, `Cannot count by reason. ${Problem.from(error).message}`));
 		}
 		summary.hidden = !summary.firstChild;
 	}
 
+	/** @param {DeadLetterGroupView} found */
 	function group(found) {
 		const narrowed = `#/dead-letters${query({ ...wanted, route: found.route, binding: found.binding, reason: found.reason })}`;
 		const topics = found.topics.map(({ topic, count }) => `${visible(topic)} (${number(count)})`).join(', ');
@@ -195,6 +217,7 @@ export function letters(hash) {
 		);
 	}
 
+	/** @param {DeadLetterPage} page */
 	function rows(page) {
 		const all = h('input', {
 			type: 'checkbox',
@@ -210,11 +233,12 @@ export function letters(hash) {
 			page.items.map((letter) => row(letter)),
 		);
 		const element = table('Dead letters, the newest first', COLUMNS, body);
-		element.querySelector('th').replaceChildren(all);
+		find(element, 'th').replaceChildren(all);
 		here.all = all;
 		return element;
 	}
 
+	/** @param {DeadLetterView} letter */
 	function row(letter) {
 		const box = h('input', {
 			type: 'checkbox',
@@ -223,12 +247,13 @@ export function letters(hash) {
 			change: () => {
 				if (box.checked) chosen.set(letter.id, letter);
 				else chosen.delete(letter.id);
-				box.closest('tr').classList.toggle('chosen', box.checked);
-				tools.show(here.page);
+				box.closest('tr')?.classList.toggle('chosen', box.checked);
+				if (here.page) tools.show(here.page);
 			},
 		});
 		const again =
-			letter.cause?.redrives > 0 &&
+			letter.cause &&
+			letter.cause.redrives > 0 &&
 			h('span', { class: 'sub' }, `redriven ${many(letter.cause.redrives, 'time')} before`);
 		return h(
 			'tr',
@@ -246,7 +271,7 @@ export function letters(hash) {
 			cell(
 				'Reason',
 				'',
-				pill(letter.code === undefined ? 'calm' : 'bad', letter.reason),
+				pill(letter.code == null ? 'calm' : 'bad', letter.reason),
 				letter.reason_string && h('span', { class: 'sub words' }, `“${visible(letter.reason_string)}”`),
 			),
 			cell(
@@ -267,6 +292,10 @@ export function letters(hash) {
 		);
 	}
 
+	/**
+	 * @param {DeadLetterPage} page
+	 * @param {boolean} narrowed
+	 */
 	function nothing(page, narrowed) {
 		if (page.next)
 			return h(
@@ -298,6 +327,7 @@ export function letters(hash) {
 		const older = h('button', { type: 'button', click: () => step(1) }, 'Older →');
 		const younger = h('button', { type: 'button', click: () => step(-1) }, '← Newer');
 		const place = h('span', { class: 'muted' });
+		/** @param {DeadLetterPage} page */
 		const show = (page) => {
 			const some = chosen.size;
 			tools.root.hidden = page.total === 0 && page.items.length === 0;
@@ -329,17 +359,22 @@ export function letters(hash) {
 		return load(undefined, null);
 	}
 
+	/** @param {number} by */
 	async function step(by) {
-		let cursor = here.page.next;
+		let cursor = here.page?.next;
 		if (by > 0) here.before.push(here.cursor);
 		else cursor = here.before.pop();
 		await load(cursor);
 		announce(`Page ${here.before.length + 1}`);
-		root.querySelector('h1').focus();
+		find(root, 'h1').focus();
 	}
 
-	/** Redrives or deletes the selection. Without a selection, this means everything that the filter
-      matched when the list was loaded, and nothing newer. */
+	/**
+	 * Redrives or deletes the selection. Without a selection, this means everything that the filter
+	 * matched when the list was loaded, and nothing newer.
+	 * @param {LetterAction} what
+	 * @param {LetterSelection} [selection]
+	 */
 	async function act(what, selection) {
 		const meant =
 			selection ??
@@ -347,43 +382,49 @@ export function letters(hash) {
 				? { ids: [...chosen.keys()], letters: [...chosen.values()] }
 				: {
 						filter: { ...here.asked, until: here.until },
-						total: here.page.total,
-						exact: here.page.total_is_exact,
-						letters: here.page.items,
+						total: here.page?.total,
+						exact: here.page?.total_is_exact,
+						letters: here.page?.items,
 					});
 		if (await (what === 'redrive' ? sendAgain(meant) : ask(what, meant))) await again();
 	}
 
-	/** Does not change the list while somebody selects entries. It only shows that there is a change.
+	/**
+	 * Does not change the list while somebody selects entries. It only shows that there is a change.
+	 * @param {BridgeView} bridge
 	 */
 	async function refresh(bridge) {
 		if (here.refused) return;
 		if (!here.page) return load();
 		if (bridge.dead_letters === here.known) return;
 		here.known = bridge.dead_letters;
-		const { total } = await get(`/api/v1/dead-letters${query({ ...here.asked, limit: 1 })}`);
+		const { total } = await get('/api/v1/dead-letters', { query: { ...here.asked, limit: 1 } });
 		if (total !== here.page.total) newer.hidden = false;
 	}
 	return { root, title: 'Dead letters', refresh };
 }
 
-/** The filter for the API. */
+/**
+ * The filter for the API.
+ * @param {Wanted} wanted
+ * @param {string} now
+ * @returns {MessageQuery}
+ */
 function filterOf(wanted, now) {
 	const { search = '', route, binding, reason } = wanted;
+	/** @type {MessageQuery} */
 	const filter = { route, binding, reason, ...searched(search), ...period(wanted, now) };
 	return Object.fromEntries(Object.entries(filter).filter(([, value]) => value));
 }
 
+/** @param {Wanted} wanted */
 function filterForm(wanted) {
 	const route = h('input', { name: 'route', list: 'routes', value: wanted.route ?? '', size: 10 });
 	const binding = h('input', { name: 'binding', list: 'bindings', value: wanted.binding ?? '', size: 10 });
+	/** @param {Event} event */
 	const submit = (event) => {
 		event.preventDefault();
-		const set = [...new FormData(event.target)]
-			.map(([name, value]) => [name, value.trim()])
-			.filter(([, value]) => value !== '');
-		const text = new URLSearchParams(set).toString();
-		const next = text === '' ? '#/dead-letters' : `#/dead-letters?${text}`;
+		const next = `#/dead-letters${query(submitted(event))}`;
 		// A search that has not changed loads the list again.
 		if (next === location.hash) dispatchEvent(new Event('hashchange'));
 		else location.hash = next;
@@ -428,13 +469,17 @@ function filterForm(wanted) {
 	return form;
 }
 
-/** Suggests the configured routes and bindings. Others can be typed. */
+/**
+ * Suggests the configured routes and bindings. Others can be typed.
+ * @param {HTMLFormElement} form
+ */
 async function suggest(form) {
 	try {
 		const { items } = await get('/api/v1/routes');
+		/** @param {string[]} names */
 		const options = (names) => [...new Set(names)].map((name) => h('option', { value: name }));
-		form.querySelector('#routes').replaceChildren(...options(items.map((route) => route.name)));
-		form.querySelector('#bindings').replaceChildren(...options(items.flatMap((route) => route.bindings)));
+		find(form, '#routes').replaceChildren(...options(items.map((route) => route.name)));
+		find(form, '#bindings').replaceChildren(...options(items.flatMap((route) => route.bindings)));
 	} catch {
 		// The view itself shows that the bridge does not answer. The fields also work without
 		// suggestions.

@@ -1,8 +1,8 @@
 // Finds messages and shows where they are, like `mqtt-bridge find`.
 
 import { sendAgain } from './act.js';
-import { get, post, query } from './api.js';
-import { announce, cell, field, h, pill, say, select, table } from './dom.js';
+import { Problem, get, post, query } from './api.js';
+import { announce, cell, field, find, h, pill, say, select, submitted, table } from './dom.js';
 import { bytes, fromBase64, hex, local, localTimes, many, number, visible, visibleLines, words } from './format.js';
 import { nameOf } from './model.js';
 import { period, periodFields } from './period.js';
@@ -14,6 +14,7 @@ const SHOWN = 2000;
 const MESSAGE_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 const DIGEST = /^[0-9a-f]{64}$/i;
 const STATES = ['queued', 'deferred', 'dead_letter', 'delivered', 'merged', 'dropped', 'in_progress'];
+/** @type {Record<string, string>} */
 const KINDS = {
 	delivered: 'good',
 	merged: 'good',
@@ -25,15 +26,23 @@ const KINDS = {
 };
 const COLUMNS = [['Topic'], ['Where it is'], ['Binding'], ['Received'], ['Actions', 'unseen']];
 
-/** What a search field means: an id, a topic with wildcards, or a part of a topic. */
+/**
+ * What a search field means: an id, a topic with wildcards, or a part of a topic.
+ * @param {string} text
+ * @returns {MessageQuery}
+ */
 export function searched(text) {
 	const search = text.trim();
 	if (MESSAGE_ID.test(search)) return { id: search.toLowerCase() };
 	return /[+#]/.test(search) ? { topic: search } : { contains: search };
 }
 
-/** The searches for what was typed, in the order in which they run. The archive does not know the
-    topics at the destination and may be off, so the search for a part of a topic follows that for a text. */
+/**
+ * The searches for what was typed, in the order in which they run. The archive does not know the
+ * topics at the destination and may be off, so the search for a part of a topic follows that for a text.
+ * @param {string} text
+ * @returns {MessageQuery[]}
+ */
 function subjects(text) {
 	if (DIGEST.test(text)) return [{ digest: text.toLowerCase() }];
 	const subject = searched(text);
@@ -42,9 +51,11 @@ function subjects(text) {
 	return /(^|\/)[+#](\/|$)/.test(text) ? [subject] : [{ text }, { contains: text }];
 }
 
+/** @param {string} hash */
 export function messages(hash) {
-	const wanted = Object.fromEntries(new URLSearchParams(hash ?? ''));
+	const wanted = Object.fromEntries(new URLSearchParams(hash));
 	const text = (wanted.search ?? '').trim();
+	/** @type {MessageQuery} */
 	const narrowed = { key: wanted.key, state: wanted.state };
 	const said = h('p', { class: 'found', role: 'status' });
 	const bar = h('progress', { 'aria-label': 'Progress of the search', max: 100, hidden: true });
@@ -77,7 +88,7 @@ export function messages(hash) {
 		h('ul', {}),
 	);
 	const list = h('div', {});
-	const more = h('button', { type: 'button', hidden: true, click: () => find() }, 'Continue the search');
+	const more = h('button', { type: 'button', hidden: true, click: () => load() }, 'Continue the search');
 	const root = h(
 		'section',
 		{
@@ -92,26 +103,32 @@ export function messages(hash) {
 		list,
 		h('p', { class: 'paging' }, more),
 	);
+	/** @type {Set<string>[]} */
 	const [gaps, hints, seen] = [new Set(), new Set(), new Set()];
-	/** Each original with its part of the table, by its id. */
+	/**
+	 * Each original with its part of the table, by its id.
+	 * @type {Map<string, { original: OriginalView, body: HTMLElement }>}
+	 */
 	const originals = new Map();
-	/** The searches that are not finished. `cursor` belongs to the first one. */
-	let left;
+	/** The searches that are not finished. `cursor` belongs to the first one. @type {MessageQuery[]} */
+	let left = [];
+	/** @type {MessagePage['next']} */
 	let cursor;
 	let [count, archived] = [0, 0];
 	let isCancelled = false;
+	let hasBegun = false;
 
-	async function find() {
+	async function load() {
 		const limit = count + PAGE;
 		[isCancelled, more.hidden, cancel.hidden] = [false, true, false];
 		say(said, 'Searching …');
 		try {
 			let isComplete = true;
 			while (left.length > 0 && !isCancelled && (count < limit || !isComplete)) {
-				const page = await get(
-					`/api/v1/messages${query({ ...left[0], ...narrowed, steps: true, limit: Math.max(0, limit - count) || PAGE, cursor })}`,
-					{ within: 60 },
-				);
+				const page = await get('/api/v1/messages', {
+					query: { ...left[0], ...narrowed, steps: true, limit: Math.max(0, limit - count) || PAGE, cursor },
+					within: 60,
+				});
 				// These are more originals than were asked for, so the outcomes of the earlier ones are all there.
 				if (page.progress && count >= limit) break;
 				show(page);
@@ -120,27 +137,30 @@ export function messages(hash) {
 				if (!cursor) left.shift();
 			}
 			finish();
-		} catch (problem) {
+		} catch (error) {
+			const problem = Problem.from(error);
 			if (problem.status !== 401) say(said, problem.message);
 		} finally {
 			[bar.hidden, cancel.hidden, more.hidden] = [true, true, left.length === 0];
 		}
 	}
 
+	/** @param {MessagePage} page */
 	function show(page) {
 		page.gaps.forEach((gap) => gaps.add(gap));
 		page.hints.forEach((hint) => hints.add(hint));
 		unsearched.hidden = gaps.size === 0;
-		unsearched.lastChild.replaceChildren(...[...gaps].map((gap) => h('li', {}, visible(localTimes(gap)))));
+		find(unsearched, 'ul').replaceChildren(...[...gaps].map((gap) => h('li', {}, visible(localTimes(gap)))));
 		if (page.progress) {
 			archived += page.progress.searched;
 			Object.assign(bar, { value: page.progress.percent, hidden: false });
 			say(said, `Searching … ${many(archived, 'archived message')} so far`);
 		}
 		for (const original of page.originals ?? []) {
-			originals.set(original.id, { original, body: h('tbody', {}, originalRow(original)) });
+			const body = h('tbody', {}, originalRow(original));
+			originals.set(original.id, { original, body });
 			// With a state, an original is shown only when it has that state at a binding.
-			if (!wanted.state) append(originals.get(original.id).body);
+			if (!wanted.state) append(body);
 		}
 		for (const message of page.items) {
 			const name = `${message.id} ${nameOf(message)}`;
@@ -152,9 +172,10 @@ export function messages(hash) {
 		}
 	}
 
+	/** @param {HTMLElement} body */
 	function append(body) {
 		if (count === 0) list.replaceChildren(table('Messages', COLUMNS));
-		list.querySelector('table').append(body);
+		find(list, 'table').append(body);
 		count += 1;
 	}
 
@@ -162,7 +183,7 @@ export function messages(hash) {
 		all.hidden = count === 0 || (originals.size === 0 && Boolean(subjects(text)[0].text));
 		say(said, `${many(count, 'message')}${left.length > 0 ? ' so far' : ''}`);
 		if (count > 0 || left.length > 0) return;
-		const canBeKey = subjects(text).at(-1).contains && !wanted.key;
+		const canBeKey = subjects(text).at(-1)?.contains && !wanted.key;
 		list.replaceChildren(
 			h(
 				'div',
@@ -186,6 +207,7 @@ export function messages(hash) {
 		);
 	}
 
+	/** @param {OriginalView} original */
 	function originalRow(original) {
 		return h(
 			'tr',
@@ -203,6 +225,10 @@ export function messages(hash) {
 		);
 	}
 
+	/**
+	 * @param {MessageView} message
+	 * @param {OriginalView} [original]
+	 */
 	function row(message, original) {
 		// The coloured label already shows the state, so it is left out here.
 		const state = words(message.state);
@@ -210,7 +236,7 @@ export function messages(hash) {
 			? message.whereabouts.slice(state.length + 1)
 			: message.whereabouts;
 		const place = h('span', {}, visible(localTimes(where)));
-		const other = message.destination_topic && message.destination_topic !== message.topic;
+		const other = message.destination_topic !== message.topic && message.destination_topic;
 		const element = h(
 			'tr',
 			{},
@@ -218,8 +244,8 @@ export function messages(hash) {
 				'th',
 				{ scope: 'row', class: 'topic' },
 				visible(message.topic),
-				other && h('span', { class: 'sub' }, `→ ${visible(message.destination_topic)}`),
-				message.key !== undefined && h('span', { class: 'sub' }, 'key ', h('code', {}, visible(message.key))),
+				other && h('span', { class: 'sub' }, `→ ${visible(other)}`),
+				message.key != null && h('span', { class: 'sub' }, 'key ', h('code', {}, visible(message.key))),
 			),
 			cell(
 				'Where it is',
@@ -256,20 +282,21 @@ export function messages(hash) {
 		return element;
 	}
 
+	/**
+	 * @param {MessageView} message
+	 * @param {OriginalView} original
+	 */
 	function againButton(message, { id }) {
-		const letter = {
-			...message,
-			id: message.entry,
-			original_id: id,
-			original: message.reason === 'step_failed' ? undefined : 'archived',
-		};
+		const { entry } = message;
+		const original = message.reason === 'step_failed' ? undefined : 'archived';
 		const click = () =>
-			message.state === 'dead_letter' && message.entry
-				? sendAgain({ ids: [letter.id], letters: [letter] })
+			message.state === 'dead_letter' && entry
+				? sendAgain({ ids: [entry], letters: [{ ...message, id: entry, original_id: id, original }] })
 				: askResend([nameOf(message)], { filter: { id } });
 		return h('button', { type: 'button', class: 'small needs-operator', click }, 'Send again');
 	}
 
+	/** @param {MessageView} message */
 	function payloadLink(message) {
 		return (
 			!wanted.payload &&
@@ -284,71 +311,80 @@ export function messages(hash) {
 		);
 	}
 
+	/**
+	 * @param {MessageView} message
+	 * @param {HTMLElement} place
+	 */
 	function actions(message, place) {
 		if (message.state === 'dead_letter' && message.entry)
 			return h('a', { href: `#/dead-letters/${encodeURIComponent(message.entry)}` }, 'Look at it');
 		if (!message.entry) return '';
-		const act = (verb, label, told) =>
-			h(
-				'button',
-				{
-					type: 'button',
-					class: 'small needs-operator',
-					click: async ({ target }) => {
-						target.disabled = true;
-						try {
-							const answer = await post(`/api/v1/messages/${encodeURIComponent(message.entry)}/${verb}`, undefined, {
-								within: 30,
-							});
-							say(place, visible(localTimes(told(answer))));
-							announce(place.textContent);
-						} catch (problem) {
-							say(place, problem.detail ?? problem.message);
-						}
-						target.disabled = false;
-					},
-				},
-				label,
-			);
-		return [
-			act(
-				'try',
-				'Try now',
-				(answer) => answer.whereabouts ?? [words(answer.verdict), answer.reason].filter(Boolean).join(': '),
-			),
-			' ',
-			act('give-up', 'Give up', () => 'is a dead letter now, and can be redriven'),
-		];
+		const options = { path: { entry: message.entry }, within: 30 };
+		/** @type {(label: string, send: () => Promise<string>) => HTMLElement} */
+		const act = (label, send) => {
+			const button = h('button', { type: 'button', class: 'small needs-operator' }, label);
+			button.addEventListener('click', async () => {
+				button.disabled = true;
+				try {
+					say(place, visible(localTimes(await send())));
+					announce(place.textContent);
+				} catch (error) {
+					const problem = Problem.from(error);
+					say(place, problem.detail ?? problem.message);
+				}
+				button.disabled = false;
+			});
+			return button;
+		};
+		const tryNow = async () => {
+			const answer = await post('/api/v1/messages/{entry}/try', options);
+			return answer.whereabouts ?? [words(answer.verdict), answer.reason].filter(Boolean).join(': ');
+		};
+		const giveUp = async () => {
+			await post('/api/v1/messages/{entry}/give-up', options);
+			return 'is a dead letter now, and can be redriven';
+		};
+		return [act('Try now', tryNow), ' ', act('Give up', giveUp)];
 	}
 
+	/** @param {BridgeView} bridge */
 	async function refresh(bridge) {
 		// Load only once, so that the list does not move while somebody reads it.
-		if (left) return;
+		if (hasBegun) return;
+		hasBegun = true;
 		left = subjects(text);
 		if (wanted.payload) left.unshift({ ...left[0], where: 'true' });
 		Object.assign(narrowed, period(wanted, bridge.now));
-		await find();
+		await load();
 	}
 	return { root, title: 'Messages', refresh };
 }
 
-/** The beginning of a payload, as text or as a hex dump. */
+/**
+ * The beginning of a payload, as text or as a hex dump.
+ * @param {Pick<OriginalView, 'payload' | 'payload_text'>} source
+ */
 function payload({ payload: base64, payload_text: text }) {
 	const data = fromBase64(base64);
-	const isCut = text === undefined ? data.length > SHOWN / 4 : text.length > SHOWN;
+	const isCut = text == null ? data.length > SHOWN / 4 : text.length > SHOWN;
 	return h(
 		'code',
 		{},
-		text === undefined ? hex(data.subarray(0, SHOWN / 4)) : visibleLines(text.slice(0, SHOWN)),
+		text == null ? hex(data.subarray(0, SHOWN / 4)) : visibleLines(text.slice(0, SHOWN)),
 		isCut && ' …',
 	);
 }
 
-/** What the steps have made of the original for this message. Only a payload with its digest is shown as sent. */
+/**
+ * What the steps have made of the original for this message. Only a payload with its digest is shown as sent.
+ * @param {OriginalView} original
+ * @param {MessageView} message
+ */
 function afterSteps(original, message) {
 	const found = resultOf(original, message);
 	if (!found) return undefined;
 	const { preview, result, hasChanged } = found;
+	/** @type {(text: string, ...more: Child[]) => HTMLElement} */
 	const block = (text, ...more) =>
 		h(
 			'div',
@@ -359,7 +395,7 @@ function afterSteps(original, message) {
 	if (result === original) return block('the payload as it was received');
 	if (result)
 		return block(
-			`changed by ${preview.changed_by.join(', ')}; computed again, and confirmed by its digest`,
+			`changed by ${preview?.changed_by.join(', ')}; computed again, and confirmed by its digest`,
 			payload(result),
 		);
 	if (!preview) return block('not known, because no such binding takes this message now');
@@ -372,11 +408,13 @@ function afterSteps(original, message) {
 		: block(`${changed} drop the message.`);
 }
 
+/** @param {Wanted} wanted */
 function form(wanted) {
 	const states = [['', 'any'], ...STATES.map((state) => [state, words(state)])];
+	/** @param {Event} event */
 	const submit = (event) => {
 		event.preventDefault();
-		search(Object.fromEntries(new FormData(event.target)));
+		search(submitted(event));
 	};
 	return h(
 		'form',
@@ -416,11 +454,12 @@ function form(wanted) {
 	);
 }
 
-/** Shows the results. A search that has not changed runs again. */
+/**
+ * Shows the results. A search that has not changed runs again.
+ * @param {Record<string, string>} wanted
+ */
 export function search(wanted) {
-	const set = Object.entries(wanted)
-		.map(([name, value]) => [name, value.trim()])
-		.filter(([, value]) => value !== '');
+	const set = Object.entries(wanted).filter(([, value]) => value !== '');
 	const next = `#/messages?${new URLSearchParams(set)}`;
 	if (next === location.hash) dispatchEvent(new Event('hashchange'));
 	else location.hash = next;

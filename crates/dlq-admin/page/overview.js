@@ -12,14 +12,23 @@ import { routes } from './routes.js';
 import { sessions } from './sessions.js';
 import { totals } from './totals.js';
 
-/** Long lists are loaded less often than the conditions: every five seconds with 1,000 bindings. In
-    milliseconds. */
+/**
+ * Long lists are loaded less often than the conditions: every five seconds with 1,000 bindings. In
+ * milliseconds.
+ */
 const PACE_PER_BINDING = 5;
 
-const items = async (what) => (await get(`/api/v1/${what}`)).items;
+const loadLists = () =>
+	Promise.all([
+		get('/api/v1/replicas', { query: { all: true } }),
+		get('/api/v1/routes'),
+		get('/api/v1/bindings'),
+		get('/api/v1/sessions'),
+	]);
 
+/** @param {string} hash */
 export function overview(hash) {
-	const list = routes(new URLSearchParams(hash ?? '').get('filter') ?? '');
+	const list = routes(new URLSearchParams(hash).get('filter') ?? '');
 	const [health, picture, sums, links, others, happened] = [
 		conditions(list.select),
 		flow(list.select),
@@ -48,23 +57,30 @@ export function overview(hash) {
 		rest,
 	);
 	let turns = 0;
-	/** The latest lists, when they were requested, and the types of the conditions then. */
+	/**
+	 * The latest lists, when they were requested, and the types of the conditions then.
+	 * @type {{ lists: Awaited<ReturnType<typeof loadLists>>, asked: number, types: string } | undefined}
+	 */
 	let known;
 
+	/**
+	 * @param {BridgeView} bridge
+	 * @param {boolean} hasChanged
+	 */
 	async function refresh(bridge, hasChanged) {
 		turns += 1;
 		const [turn, asked] = [turns, Date.now()];
-		const reported = await items('conditions');
+		const { items: reported } = await get('/api/v1/conditions');
 		if (turn !== turns) return;
 		health.show(reported, bridge, asked);
 		const types = String([...new Set(reported.map((condition) => condition.type))]);
 		if (hasChanged || known?.types !== types || asked - known.asked >= bridge.bindings * PACE_PER_BINDING) {
-			const lists = await Promise.all(['replicas?all=true', 'routes', 'bindings', 'sessions'].map(items));
+			const lists = await loadLists();
 			if (turn !== turns) return;
 			known = { lists, asked, types };
 		}
-		const [members, ...own] = known.lists;
-		const model = join(reported, ...own);
+		const [{ items: members }, allRoutes, allBindings, allSessions] = known.lists;
+		const model = join(reported, allRoutes.items, allBindings.items, allSessions.items);
 		for (const part of [picture, list, links]) part.show(model);
 		raised.show(bridge);
 		others.show(members);

@@ -12,8 +12,14 @@ const TIMES = [
 	['7d', 'the last 7 days'],
 	['between', 'between …'],
 ];
+/** In milliseconds. @type {Record<string, number>} */
+const UNITS = { m: 60_000, h: 3_600_000, d: 86_400_000 };
 
-/** The fields `when`, `since` and `until`. A form sends the last two only while they are shown. */
+/**
+ * The fields `when`, `since` and `until`. A form sends the last two only while they are shown.
+ * @param {string} label
+ * @param {Wanted} wanted
+ */
 export function periodFields(label, wanted) {
 	const inputs = ['since', 'until'].map((name) =>
 		h('input', { type: 'datetime-local', name, step: 1, value: wanted[name] ?? '' }),
@@ -33,15 +39,24 @@ export function periodFields(label, wanted) {
 	return [field(label, when), between];
 }
 
-/** `since` and `until` for the API. An age becomes a fixed time once, so that it means the same in later
-    calls. `now` is the time of the bridge, because the clock of this machine may be wrong. */
+/**
+ * `since` and `until` for the API. An age becomes a fixed time once, so that it means the same in later
+ * calls. `now` is the time of the bridge, because the clock of this machine may be wrong.
+ * @param {Wanted} wanted
+ * @param {string} now
+ * @returns {MessageQuery}
+ */
 export function period({ when = '', since, until }, now) {
 	// The bridge explains a time that is not valid.
+	/** @param {string | Date | undefined} time */
 	const utc = (time) => time && (new Date(time).toJSON() ?? 'invalid');
 	if (when === 'between') return { since: utc(since), until: utc(until) };
-	const age = Number.parseInt(when, 10) * { m: 60_000, h: 3_600_000, d: 86_400_000 }[when.at(-1)];
-	return when === '' ? {} : { since: utc(new Date(new Date(now) - age)) };
+	const age = Number.parseInt(when, 10) * UNITS[when.slice(-1)];
+	return when === '' ? {} : { since: utc(new Date(Date.parse(now) - age)) };
 }
 
-/** The earlier one of two times in UTC. The first one may be missing. */
+/**
+ * The earlier one of two times in UTC. The first one may be missing.
+ * @type {(one: MessageQuery['until'], other: string) => string}
+ */
 export const earlier = (one, other) => (one && one < other ? one : other);

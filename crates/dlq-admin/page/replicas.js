@@ -21,6 +21,7 @@ export function replicas() {
 			body,
 		),
 	);
+	/** @param {ReplicaView[]} items */
 	const show = (items) => {
 		root.hidden = items.length === 0;
 		keyed(
@@ -34,6 +35,7 @@ export function replicas() {
 	return { root, show };
 }
 
+/** @param {ReplicaView} replica */
 function make(replica) {
 	return h(
 		'tr',
@@ -50,6 +52,10 @@ function make(replica) {
 	);
 }
 
+/**
+ * @param {HTMLElement} row
+ * @param {ReplicaView} replica
+ */
 function update(row, replica) {
 	const [, role, states, ...rest] = row.children;
 	say(role, visible(replica.role ?? '–'));
@@ -60,9 +66,9 @@ function update(row, replica) {
 		() => h('div', {}, h('span', {}), ' ', h('span', { class: 'muted' })),
 		(element, [state, bindings]) => {
 			// Any other state is the type of a critical condition.
-			showPill(element.firstChild, STATES[state] ?? 'bad', `${number(bindings.length)} ${words(state)}`);
+			showPill(element.children[0], STATES[state] ?? 'bad', `${number(bindings.length)} ${words(state)}`);
 			say(
-				element.lastChild,
+				element.children[1],
 				state === 'live'
 					? ''
 					: `${bindings.slice(0, NAMED).map(nameOf).join(', ')}${bindings.length > NAMED ? ', …' : ''}`,

@@ -1,20 +1,24 @@
 // The dialog that sends messages of the archive to one binding again. It counts them first, and sends only
 // those that it has counted.
 
-import { get, post } from './api.js';
+import { Problem, get, post } from './api.js';
 import { announce, field, h, say, select } from './dom.js';
 import { localTimes, many, number, visible, words } from './format.js';
 import { outcomes } from './jobs.js';
-import { nameOf } from './model.js';
+import { bindingOf, nameOf } from './model.js';
 
 /** How often the dialog asks for the progress of its job, in milliseconds. */
 const PACE = 500;
 const SPLIT =
 	'If a step splits a message, the parts that were delivered come again. The dead letters stay: delete them afterwards, or they can be sent once more.';
 
-/** What the steps have made of an original for one of its messages; undefined if the message has no result.
-    `result` is set only if its digest is that of the message. `hasChanged` says that the present steps give
-    something else, and `preview` is what they give. */
+/**
+ * What the steps have made of an original for one of its messages; undefined if the message has no result.
+ * `result` is set only if its digest is that of the message. `hasChanged` says that the present steps give
+ * something else, and `preview` is what they give.
+ * @param {OriginalView} original
+ * @param {MessageView} message
+ */
 export function resultOf(original, message) {
 	const digest = message.payload_b3sum_start;
 	if (!digest || ['dropped', 'merged'].includes(message.state) || message.reason === 'step_failed') return undefined;
@@ -27,10 +31,17 @@ export function resultOf(original, message) {
 	};
 }
 
-/** Counts, asks for confirmation, starts the job and follows it. Returns false when it is closed, because a
-    resend removes no dead letter. `bindings` has the names from which the user chooses; without it, these
-    are all bindings. `request` selects the messages. `why` says why this is a resend, and `instead` opens a redrive. */
+/**
+ * Counts, asks for confirmation, starts the job and follows it. Returns false when it is closed, because a
+ * resend removes no dead letter. `bindings` has the names from which the user chooses; without it, these
+ * are all bindings. `request` selects the messages.
+ * @param {string[] | undefined} bindings
+ * @param {ResendRequest} request
+ * @param {Choice} choice
+ * @returns {Promise<boolean>}
+ */
 export function askResend(bindings, request, { why = '', instead } = {}) {
+	/** @type {(result: boolean | Promise<boolean>) => void} */
 	let resolve;
 	const promise = new Promise((given) => {
 		resolve = given;
@@ -69,27 +80,36 @@ export function askResend(bindings, request, { why = '', instead } = {}) {
 				'Redrive them as they are instead',
 			),
 		);
-	/** The request that selects the counted messages, and no later ones. */
+	/** The request that selects the counted messages, and no later ones. @type {ResendRequest | undefined} */
 	let counted;
+	/** @type {(kind: string, ...lines: string[]) => void} */
 	const tell = (kind, ...lines) => {
 		Object.assign(said, { className: `notice ${kind}`, hidden: false });
 		if (said.textContent !== lines.join(''))
 			said.replaceChildren(...lines.map((line) => h('p', {}, visible(localTimes(line)))));
 	};
 
-	/** Starts a job, and returns it when it has ended or the dialog is closed. */
+	/**
+	 * Starts a job, and returns it when it has ended or the dialog is closed.
+	 * @param {ResendRequest} body
+	 * @param {...string} hints
+	 */
 	async function run(body, ...hints) {
 		[send.disabled, binding.disabled, again.hidden] = [true, true, true];
-		let job = await post(`/api/v1/bindings/${binding.value}/resend`, { ...body, confirm: true }, { within: 60 });
+		let job = await post('/api/v1/bindings/{route}/{binding}/resend', {
+			path: bindingOf(binding.value),
+			body: { ...body, confirm: true },
+			within: 60,
+		});
 		while (job.state === 'running' && dialog.isConnected) {
 			tell('', progress(job), ...hints);
 			await new Promise((wake) => {
 				setTimeout(wake, PACE);
 			});
-			job = await get(`/api/v1/jobs/${encodeURIComponent(job.id)}`);
+			job = await get('/api/v1/jobs/{id}', { path: { id: job.id } });
 		}
-		const isBad = job.state !== 'done' || job.outcomes.refused > 0 || Object.keys(job.failed).length > 0;
-		tell(isBad ? 'bad' : '', progress(job), ...job.notes);
+		const isBad = job.state !== 'done' || job.outcomes?.refused || Object.keys(job.failed).length > 0;
+		tell(isBad ? 'bad' : '', progress(job), ...(job.notes ?? []));
 		if (dialog.isConnected) announce(progress(job));
 		return job;
 	}
@@ -100,19 +120,22 @@ export function askResend(bindings, request, { why = '', instead } = {}) {
 		if (binding.value === '') return;
 		try {
 			const job = await run({ ...request, dry_run: true });
-			if (job.state === 'running') await post(`/api/v1/jobs/${encodeURIComponent(job.id)}/cancel`);
-			if (job.state === 'done' && job.outcomes.queued > 0) {
+			if (job.state === 'running') await post('/api/v1/jobs/{id}/cancel', { path: { id: job.id } });
+			if (job.state === 'done' && job.outcomes?.queued) {
 				counted = { ...request, counted_at: job.started };
 				say(send, `Resend ${many(job.outcomes.queued, 'message')}`);
 				send.disabled = false;
 			}
-		} catch (problem) {
-			tell('bad', problem.message);
+		} catch (error) {
+			tell('bad', Problem.from(error).message);
 		}
 		[binding.disabled, again.hidden] = [false, !send.disabled];
 	}
 
-	/** The button stays disabled, so that a second click does not send the messages a second time. */
+	/**
+	 * The button stays disabled, so that a second click does not send the messages a second time.
+	 * @param {Event} event
+	 */
 	async function submit(event) {
 		event.preventDefault();
 		if (other) other.hidden = true;
@@ -121,8 +144,9 @@ export function askResend(bindings, request, { why = '', instead } = {}) {
 				{ ...counted, rate: Number(rate.value) || undefined },
 				'The job continues when you close this. The view Jobs can cancel it.',
 			);
-		} catch (problem) {
-			const isRefused = [409, 422, 429].includes(problem.status);
+		} catch (error) {
+			const problem = Problem.from(error);
+			const isRefused = [409, 422, 429].includes(problem.status ?? 0);
 			tell('bad', isRefused ? problem.message : `${problem.message}. The job may run anyway: see the view Jobs.`);
 			again.hidden = !isRefused;
 		}
@@ -135,8 +159,8 @@ export function askResend(bindings, request, { why = '', instead } = {}) {
 				...items.map(nameOf).map((name) => h('option', { value: name, selected: items.length === 1 }, name)),
 			);
 			await count();
-		} catch (problem) {
-			tell('bad', problem.message);
+		} catch (error) {
+			tell('bad', Problem.from(error).message);
 		}
 	}
 
@@ -167,6 +191,7 @@ export function askResend(bindings, request, { why = '', instead } = {}) {
 	return promise;
 }
 
+/** @param {ResendRequest} request */
 function which({ filter, dead_letters: letters, dead_letter_ids: ids }) {
 	const parts = Object.entries({ ...filter, ...letters, dead_letter: ids?.join(', ') }).filter(([, value]) => value);
 	if (parts.length === 0)
@@ -174,10 +199,14 @@ function which({ filter, dead_letters: letters, dead_letter_ids: ids }) {
 	return h(
 		'dl',
 		{ class: 'facts small-print' },
-		parts.map(([name, value]) => [h('dt', {}, words(name)), h('dd', {}, h('code', {}, visible(localTimes(value))))]),
+		parts.map(([name, value]) => [
+			h('dt', {}, words(name)),
+			h('dd', {}, h('code', {}, visible(localTimes(value ?? '')))),
+		]),
 	);
 }
 
+/** @param {JobView} job */
 function progress(job) {
 	const { gaps, ...others } = job.failed;
 	const failed = Object.entries(others)
@@ -187,7 +216,7 @@ function progress(job) {
 		{ running: job.dry_run ? 'Counting' : 'So far', done: job.dry_run ? 'Counted' : 'Done' }[job.state] ??
 		`The job is ${job.state}`;
 	const result = job.dry_run
-		? `${many(job.outcomes.queued, 'message')} would be sent`
+		? `${many(job.outcomes?.queued ?? 0, 'message')} would be sent`
 		: outcomes(job) || 'nothing was sent';
 	return `${state}: ${many(job.matched, 'original')} found; ${result}${failed}.${gaps ? ` More may be missing in ${many(gaps, 'gap')}.` : ''}`;
 }

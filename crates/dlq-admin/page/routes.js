@@ -1,8 +1,8 @@
 // The list of routes. Routes with a condition come first, and the healthy ones are folded. Only the
 // rows that are shown exist as elements.
 
-import { changed, post, query } from './api.js';
-import { announce, cell, h, keyed, say, showPill, table } from './dom.js';
+import { Problem, changed, post, query } from './api.js';
+import { announce, cell, find, h, keyed, say, showPill, table } from './dom.js';
 import { STATES, ago, bytes, duration, local, many, number, rate, visible, words } from './format.js';
 import { groups, kindOf, nameOf, rank, sums, worse, worstFirst } from './model.js';
 
@@ -21,7 +21,10 @@ const NUMBERS = [
 ];
 const COLUMNS = [['Route'], ['State'], ...NUMBERS.map(([title]) => [title, 'num']), ['Last received', 'num']];
 
-/** `filter` is the text in the filter field at first. */
+/**
+ * `filter` is the text in the filter field at first.
+ * @param {string} filter
+ */
 export function routes(filter) {
 	const input = h('input', {
 		type: 'search',
@@ -41,13 +44,19 @@ export function routes(filter) {
 	const list = table('Routes', COLUMNS);
 	list.classList.add('rows', 'routes');
 	const root = h('div', { class: 'part' }, h('div', { class: 'part-head' }, heading, count, chip, input), said, list);
-	/** The routes that the user has opened (true) or closed (false). */
+	/** The routes that the user has opened (true) or closed (false). @type {Map<string, boolean>} */
 	const opened = new Map();
+	/** @type {{ marked: number, healthy?: number }} */
 	const limits = { marked: FIRST, healthy: undefined };
+	/** @type {Model} */
 	let model;
-	/** The names of the routes that a click on a condition or on a box has selected. */
+	/**
+	 * The names of the routes that a click on a condition or on a box has selected.
+	 * @type {Set<string> | undefined}
+	 */
 	let selected;
 
+	/** @param {Route} route */
 	const isOpen = (route) => opened.get(route.name) ?? model.routes.length <= FEW;
 
 	function filtered() {
@@ -56,11 +65,15 @@ export function routes(filter) {
 		if (model) display();
 	}
 
-	/** Shows only these routes. Without arguments, it shows all again. */
+	/**
+	 * Shows only these routes. Without arguments, it shows all again.
+	 * @param {string} [label]
+	 * @param {string[]} [names]
+	 */
 	function select(label, names) {
 		selected = names && new Set(names);
 		chip.hidden = !selected;
-		say(chip.firstChild, label ?? '');
+		say(chip.children[0], label ?? '');
 		chip.setAttribute('aria-label', `Remove the filter: ${label}`);
 		if (names) input.value = '';
 		if (names?.length === 1) opened.set(names[0], true);
@@ -80,12 +93,16 @@ export function routes(filter) {
 		// A route that is open or has the focus stays, also when its condition ends.
 		const focused = document.activeElement?.closest('tbody')?.dataset.key;
 		// The routes of one cause must not hide those of another.
-		const examples = new Set([...groups(marked, (route) => route.condition.type).values()].map(([route]) => route));
+		const examples = new Set(
+			[...groups(marked, (route) => route.condition?.type ?? '').values()].map(([route]) => route),
+		);
+		/** @type {(all: Route[], most: number) => Route[]} */
 		const part = (all, most) =>
 			all.filter(
 				(route, place) => place < most || opened.get(route.name) || route.name === focused || examples.has(route),
 			);
 		const [first, second] = [part(marked, limits.marked), part(healthy, limit)];
+		/** @type {(name: keyof typeof limits, left: number, what: string, from: number) => RouteListButton | false} */
 		const more = (name, left, what, from) =>
 			left > 0 && {
 				name: ` more ${name}`,
@@ -107,6 +124,7 @@ export function routes(filter) {
 					for (const route of healthy) opened.delete(route.name);
 				},
 			};
+		/** @type {(Route | RouteListButton | false)[]} */
 		const rows = [
 			...first,
 			more('marked', marked.length - first.length, 'with a condition', limits.marked),
@@ -123,14 +141,15 @@ export function routes(filter) {
 			},
 		];
 		keyed(
-			list.firstChild,
-			rows.filter(Boolean),
+			find(list, 'table'),
+			rows.filter((row) => row !== false),
 			(row) => row.name,
-			(row) => (row.click ? makeControl(row) : makeRoute(row)),
-			(body, row) => (row.click ? showControl(body, row) : showRoute(body, row)),
+			(row) => ('click' in row ? makeControl(row) : makeRoute(row)),
+			(body, row) => ('click' in row ? showControl(body, row) : showRoute(body, row)),
 		);
 	}
 
+	/** @param {RouteListButton} row */
 	function makeControl(row) {
 		const button = h('button', { type: 'button', class: row.sums ? 'toggle' : 'link' });
 		const cells = row.sums
@@ -139,8 +158,12 @@ export function routes(filter) {
 		return h('tbody', { class: row.sums ? 'fold' : 'more' }, h('tr', {}, cells));
 	}
 
+	/**
+	 * @param {HTMLElement} body
+	 * @param {RouteListButton} row
+	 */
 	function showControl(body, row) {
-		const button = body.querySelector('button');
+		const button = find(body, 'button');
 		say(button, row.text);
 		button.onclick = () => {
 			row.click();
@@ -148,9 +171,10 @@ export function routes(filter) {
 		};
 		if (!row.sums) return;
 		button.setAttribute('aria-expanded', String(row.expanded));
-		showNumbers(body.firstChild, row.sums);
+		showNumbers(find(body, 'tr'), row.sums);
 	}
 
+	/** @param {Route} route */
 	function makeRoute(route) {
 		const toggle = h(
 			'button',
@@ -178,16 +202,20 @@ export function routes(filter) {
 		);
 	}
 
+	/**
+	 * @param {HTMLElement} body
+	 * @param {Route} route
+	 */
 	function showRoute(body, route) {
-		const row = body.firstChild;
-		row.querySelector('.toggle').setAttribute('aria-expanded', isOpen(route));
+		const row = find(body, 'tr');
+		find(row, '.toggle').setAttribute('aria-expanded', String(isOpen(route)));
 		const to =
 			route.destinations.length > 3 ? many(route.destinations.length, 'destination') : route.destinations.join(', ');
-		say(row.querySelector('.ends'), `${route.session} → ${to}`);
+		say(find(row, '.ends'), `${route.session} → ${to}`);
 		const state = route.bindings.find((binding) => binding.state !== 'live')?.state ?? 'live';
 		showState(row, route.condition, route.condition?.type ?? state, model);
 		showNumbers(row, route.sums);
-		const time = row.querySelector('time');
+		const time = find(row, 'time');
 		say(time, route.last_received ? ago(route.last_received) : 'nothing yet');
 		time.title = route.last_received ? local(route.last_received) : 'nothing since the start of the bridge';
 		time.className = route.last_received ? '' : 'nothing';
@@ -196,12 +224,13 @@ export function routes(filter) {
 		keyed(
 			body,
 			isOpen(route) ? [facts, ...route.bindings] : [],
-			(item) => item.key ?? `${item.binding} ${item.session} ${item.topic}`,
-			(item) => (item === facts ? makeFacts(route) : makeBinding(item, said)),
-			(element, item) => item !== facts && showBinding(element, item, route, model),
+			(item) => ('key' in item ? item.key : `${item.binding} ${item.session} ${item.topic}`),
+			(item) => ('key' in item ? makeFacts(route) : makeBinding(item, said)),
+			(element, item) => !('key' in item) && showBinding(element, item, route, model),
 		);
 	}
 
+	/** @param {Model} latest */
 	function show(latest) {
 		model = latest;
 		display();
@@ -209,7 +238,11 @@ export function routes(filter) {
 	return { root, show, select };
 }
 
-/** Whether each of the words is a part of a name, a topic or a state of the route. */
+/**
+ * Whether each of the words is a part of a name, a topic or a state of the route.
+ * @param {Route} route
+ * @param {string[]} wanted
+ */
 function matches(route, wanted) {
 	if (wanted.length === 0) return true;
 	const bindings = route.bindings.flatMap((binding) => [
@@ -224,6 +257,7 @@ function matches(route, wanted) {
 	return wanted.every((word) => text.includes(word));
 }
 
+/** @param {Route} route */
 function makeFacts(route) {
 	const topics = route.topics.flatMap((topic, place) => [place > 0 && ', ', h('code', {}, visible(topic))]);
 	const expected = route.expect_every_seconds && ` · expects a message every ${duration(route.expect_every_seconds)}`;
@@ -247,28 +281,34 @@ function makeFacts(route) {
 	);
 }
 
+/**
+ * @param {Binding} binding
+ * @param {HTMLElement} said
+ */
 function makeBinding(binding, said) {
 	const name = nameOf(binding);
 	const button = h('button', {
 		type: 'button',
 		class: 'small needs-operator',
 		click: async () => {
-			const verb = button.dataset.verb;
+			const verb = button.dataset.verb === 'pause' ? 'pause' : 'resume';
 			try {
-				await post(`/api/v1/bindings/${name}/${verb}`);
+				await post(`/api/v1/bindings/{route}/{binding}/${verb}`, {
+					path: { route: binding.route, binding: binding.binding },
+				});
 				said.hidden = true;
 				announce(
 					verb === 'pause' ? `${name} is paused: its messages wait in the queue.` : `${name} sends messages again.`,
 				);
 				changed();
-			} catch (problem) {
-				say(said, `${name}: ${problem.message}`);
+			} catch (error) {
+				say(said, `${name}: ${Problem.from(error).message}`);
 				said.hidden = false;
 			}
 		},
 	});
 	const cells = numberCells();
-	cells.at(-1).append(h('a', { href: `#/dead-letters${query({ route: binding.route, binding: binding.binding })}` }));
+	cells.at(-1)?.append(h('a', { href: `#/dead-letters${query({ route: binding.route, binding: binding.binding })}` }));
 	return h(
 		'tr',
 		{ class: 'inner' },
@@ -286,35 +326,54 @@ function makeBinding(binding, said) {
 	);
 }
 
+/**
+ * @param {HTMLElement} row
+ * @param {Binding} binding
+ * @param {Route} route
+ * @param {Model} model
+ */
 function showBinding(row, binding, route, model) {
 	const name = nameOf(binding);
 	const condition = worse(binding.condition, route.sourceCondition);
 	showState(row, condition, condition?.type ?? binding.state, model);
 	showNumbers(row, sums([binding]));
-	say(row.querySelector('.steps'), (binding.steps ?? []).map(stepText).join('\n'));
-	row.querySelector('a').setAttribute('aria-label', `${many(binding.dead_letters.entries, 'dead letter')} of ${name}`);
-	const button = row.querySelector('button');
+	say(find(row, '.steps'), (binding.steps ?? []).map(stepText).join('\n'));
+	find(row, 'a').setAttribute('aria-label', `${many(binding.dead_letters.entries, 'dead letter')} of ${name}`);
+	const button = find(row, 'button');
 	button.dataset.verb = binding.paused ? 'resume' : 'pause';
 	say(button, binding.paused ? 'Resume' : 'Pause');
 	button.setAttribute('aria-label', `${button.textContent} ${name}`);
 }
 
-/** What a step has done since the start. */
-function stepText(step) {
-	const counts = ['dropped', 'merged', 'added', 'failed']
-		.filter((name) => step[name] > 0)
-		.map((name) => `${number(step[name])} ${name}`);
-	return [step.step, counts.join(', ')].filter(Boolean).join(': ');
+/**
+ * What a step has done since the start.
+ * @param {StepView} step
+ */
+function stepText({ step, dropped, merged, added, failed }) {
+	const counts = Object.entries({ dropped, merged, added, failed })
+		.filter(([, count]) => count > 0)
+		.map(([name, count]) => `${number(count)} ${name}`);
+	return [step, counts.join(', ')].filter(Boolean).join(': ');
 }
 
-/** Only a condition gives a row the colour of a problem. */
+/**
+ * Only a condition gives a row the colour of a problem.
+ * @param {HTMLElement} row
+ * @param {Worst} condition
+ * @param {string} state
+ * @param {Model} model
+ */
 function showState(row, condition, state, model) {
 	const calm = rank(model.condition) > 0 && ['good', 'busy'].includes(STATES[state]) ? STATES[state] : 'calm';
-	showPill(row.querySelector('.state'), condition ? kindOf(condition) : calm, words(state));
+	showPill(find(row, '.state'), condition ? kindOf(condition) : calm, words(state));
 }
 
 const numberCells = () => NUMBERS.map(([, unit]) => h('td', { class: 'num', 'data-unit': unit }));
 
+/**
+ * @param {HTMLElement} row
+ * @param {Sums} sums
+ */
 function showNumbers(row, { received, delivered, queued, bytes: size, oldest, deferred, dead }) {
 	const cells = row.querySelectorAll('[data-unit]');
 	[
@@ -328,5 +387,5 @@ function showNumbers(row, { received, delivered, queued, bytes: size, oldest, de
 		say(cells[place].firstElementChild ?? cells[place], text);
 		cells[place].classList.toggle('nothing', text === '0' || text === '–');
 	});
-	cells[2].title = bytes(size);
+	cells[2].setAttribute('title', bytes(size));
 }

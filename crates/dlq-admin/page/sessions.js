@@ -1,7 +1,7 @@
 // The sessions with their connections, and the button "Reconnect now".
 
-import { changed, post } from './api.js';
-import { h, keyed, say, showPill, table } from './dom.js';
+import { Problem, changed, post } from './api.js';
+import { find, h, keyed, say, showPill, table } from './dom.js';
 import { number, visible } from './format.js';
 import { isTrouble, kindOf, sessionWords, worstFirst } from './model.js';
 
@@ -10,9 +10,13 @@ const [FIRST, MORE] = [5, 25];
 /** How long the response to "Reconnect now" stays visible, in milliseconds. */
 const SAID = 10_000;
 
-/** The button, and the element that shows the response of the bridge. */
+/**
+ * The button, and the element that shows the response of the bridge.
+ * @param {string} session
+ */
 export function reconnectButton(session) {
 	const said = h('p', { class: 'said', role: 'status' });
+	/** @type {number | undefined} */
 	let timer;
 	const button = h(
 		'button',
@@ -23,11 +27,12 @@ export function reconnectButton(session) {
 			click: async () => {
 				clearTimeout(timer);
 				try {
-					const { summary } = await post(`/api/v1/sessions/${session}/reconnect`);
+					const { summary } = await post('/api/v1/sessions/{session}/reconnect', { path: { session } });
 					say(said, summary);
 					timer = setTimeout(() => say(said, ''), SAID);
 					changed();
-				} catch (problem) {
+				} catch (error) {
+					const problem = Problem.from(error);
 					say(said, problem.detail || problem.message);
 				}
 			},
@@ -58,8 +63,10 @@ export function sessions() {
 	list.classList.add('rows', 'sessions');
 	const root = h('div', { class: 'part' }, h('div', { class: 'part-head' }, h('h2', {}, 'Sessions'), count), list);
 	let limit = FIRST;
+	/** @type {Model} */
 	let model;
 
+	/** @param {Model} latest */
 	function show(latest) {
 		model = latest;
 		const focused = document.activeElement?.closest('tr')?.dataset.key;
@@ -73,11 +80,16 @@ export function sessions() {
 	return { root, show };
 }
 
-/** The key changes with the settings, so that a reload renews the row. */
+/**
+ * The key changes with the settings, so that a reload renews the row.
+ * @param {SessionView} session
+ */
 const keyOf = (session) => [session.name, session.brokers, session.protocol, session.mode].join(' ');
 
+/** @param {SessionView} session */
 function make(session) {
 	const { button, said } = reconnectButton(session.name);
+	/** @param {string} label */
 	const link = (label) => h('td', { class: 'link-state', 'data-side': label }, h('span', {}), ' ', h('code', {}));
 	return h(
 		'tr',
@@ -104,25 +116,29 @@ function make(session) {
 	);
 }
 
+/**
+ * @param {HTMLElement} row
+ * @param {SessionView} session
+ * @param {Model} model
+ */
 function update(row, session, { ofSource, ofDestination }) {
 	const cells = row.querySelectorAll('.link-state');
 	const isOneConnection =
-		Boolean(session.source?.client_id) && session.source.client_id === session.destination?.client_id;
-	[
-		[session.source, ofSource],
-		[session.destination, ofDestination],
-	].forEach(([link, conditions], place) => {
+		Boolean(session.source?.client_id) && session.source?.client_id === session.destination?.client_id;
+	[session.source, session.destination].forEach((link, place) => {
 		const [state, id] = cells[place].children;
 		// The outage of a connection for both directions is one condition, that of the source.
-		const condition = (isOneConnection && session.source.state === 'down' ? ofSource : conditions).get(session.name);
+		const condition = (
+			place === 0 || (isOneConnection && session.source?.state === 'down') ? ofSource : ofDestination
+		).get(session.name);
 		cells[place].classList.toggle('nothing', !link);
 		say(id, isOneConnection && place === 1 ? '(same connection)' : visible(link?.client_id ?? ''));
 		if (!link) return say(state, '–');
 		const isUp = link.state === 'connected' || link.state === 'subscribed';
-		if (isTrouble(condition)) showPill(state, kindOf(condition), sessionWords(condition));
+		if (condition && isTrouble(condition)) showPill(state, kindOf(condition), sessionWords(condition));
 		else showPill(state, isUp ? 'good' : 'calm', link.state);
 	});
 	const isDown = session.source?.state === 'down' || session.destination?.state === 'down';
-	row.querySelector('button').hidden = !isDown;
-	if (!isDown) say(row.querySelector('.said'), '');
+	find(row, 'button').hidden = !isDown;
+	if (!isDown) say(find(row, '.said'), '');
 }

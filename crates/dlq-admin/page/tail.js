@@ -1,13 +1,14 @@
 // Shows messages while they pass, like `mqtt-bridge tap`.
 
-import { get, lines, query } from './api.js';
-import { field, h, pill, say, table } from './dom.js';
+import { Problem, get, lines, query } from './api.js';
+import { field, h, pill, say, submitted, table } from './dom.js';
 import { bytes, clock, many, number, visible, words } from './format.js';
 
 /** The number of rows that are kept. */
 const KEPT = 200;
 /** The number of characters that are shown of a payload. */
 const PAYLOAD = 300;
+/** @type {Record<string, string>} */
 const KINDS = {
 	delivered: 'good',
 	merged: 'good',
@@ -20,8 +21,9 @@ const KINDS = {
 };
 const COLUMNS = [['Time'], ['Topic'], ['Binding'], ['Outcome'], ['Size', 'num']];
 
+/** @param {string} hash */
 export function tail(hash) {
-	const wanted = Object.fromEntries(new URLSearchParams(hash ?? ''));
+	const wanted = Object.fromEntries(new URLSearchParams(hash));
 	const payloads = h('input', { type: 'checkbox', id: 'f-payloads', change: () => tap && start() });
 	const state = h('p', { class: 'found', role: 'status' });
 	const counts = h('p', { class: 'muted' });
@@ -56,7 +58,7 @@ export function tail(hash) {
 		list,
 		empty,
 	);
-	/** Ends the running request; undefined if there is none. */
+	/** Ends the running request; undefined if there is none. @type {AbortController | undefined} */
 	let tap;
 	let isWanted = true;
 	let hasGap = false;
@@ -68,13 +70,20 @@ export function tail(hash) {
 		[tap, isWanted] = [own, true];
 		say(toggle, 'Stop');
 		const search = wanted.topic ?? '';
-		const path = `/api/v1/tap${query({ route: wanted.route, [/[+#]/.test(search) ? 'topic' : 'contains']: search, payload: payloads.checked || undefined })}`;
+		const [topic, contains] = /[+#]/.test(search) ? [search, undefined] : [undefined, search];
 		try {
-			await lines(path, own.signal, () => say(state, 'Listening'), add);
-		} catch (problem) {
+			await lines(
+				'/api/v1/tap',
+				{ query: { route: wanted.route, topic, contains, payload: payloads.checked || undefined } },
+				own.signal,
+				() => say(state, 'Listening'),
+				add,
+			);
+		} catch (error) {
+			const problem = Problem.from(error);
 			if (own.signal.aborted) return;
 			// The same request would be refused again.
-			if ([403, 404, 422].includes(problem.status)) stop();
+			if ([403, 404, 422].includes(problem.status ?? 0)) stop();
 			say(state, problem.field ? `${problem.field}: ${problem.detail}` : problem.message);
 		}
 		// The bridge ends a response after five minutes. The next refresh sends a new request.
@@ -94,6 +103,7 @@ export function tail(hash) {
 		hasGap = seen > 0;
 	}
 
+	/** @param {TapEvent[]} records */
 	function add(records) {
 		const messages = records.filter((record) => record.id);
 		seen += messages.length;
@@ -113,7 +123,7 @@ export function tail(hash) {
 			);
 		hasGap = false;
 		body.prepend(...messages.slice(-KEPT).reverse().map(row));
-		while (body.childElementCount > KEPT) body.lastChild.remove();
+		while (body.childElementCount > KEPT) body.lastChild?.remove();
 		[list.hidden, empty.hidden] = [false, true];
 	}
 
@@ -123,12 +133,13 @@ export function tail(hash) {
 	return { root, title: 'Live tail', refresh };
 }
 
+/** @param {TapEvent} message */
 function row(message) {
 	const [outcome, reason] = message.outcome.split(':');
 	const text = message.payload_text;
 	const payload =
-		message.payload !== undefined &&
-		(text === undefined ? 'not UTF-8' : `${visible(text.slice(0, PAYLOAD))}${text.length > PAYLOAD ? '…' : ''}`);
+		message.payload != null &&
+		(text == null ? 'not UTF-8' : `${visible(text.slice(0, PAYLOAD))}${text.length > PAYLOAD ? '…' : ''}`);
 	return h(
 		'tr',
 		{},
@@ -154,6 +165,7 @@ function row(message) {
 	);
 }
 
+/** @param {Wanted} wanted */
 function form(wanted) {
 	const routes = h('datalist', { id: 'routes' });
 	// The field also works without suggestions, and the banner says if the bridge does not answer.
@@ -161,9 +173,10 @@ function form(wanted) {
 		({ items }) => routes.replaceChildren(...items.map((route) => h('option', { value: route.name }))),
 		() => {},
 	);
+	/** @param {Event} event */
 	const submit = (event) => {
 		event.preventDefault();
-		const next = `#/tail${query(Object.fromEntries([...new FormData(event.target)].map(([name, value]) => [name, value.trim()])))}`;
+		const next = `#/tail${query(submitted(event))}`;
 		if (next === location.hash) dispatchEvent(new Event('hashchange'));
 		else location.hash = next;
 	};

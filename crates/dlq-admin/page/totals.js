@@ -1,14 +1,17 @@
 // The sums over all bindings, each with its curve of the last hours.
 
 import { get } from './api.js';
-import { h, say, svg } from './dom.js';
+import { find, h, say, svg } from './dom.js';
 import { bytes, clock, duration, number, rate, secondsSince, zone } from './format.js';
 import { sums, total } from './model.js';
 
 /** How often the bridge has a new point, in milliseconds. */
 const PACE = 30_000;
 const [WIDTH, HEIGHT] = [300, 40];
-/** The title of each tile, its field in the sums, its value in a point of the history, and its format. */
+/**
+ * The title of each tile, its field in the sums, its value in a point of the history, and its format.
+ * @type {[string, keyof Sums, (point: PointView) => number, (value: number) => string][]}
+ */
 const TILES = [
 	['Received / s', 'received', (point) => point.received, rate],
 	['Delivered / s', 'delivered', (point) => point.delivered, rate],
@@ -54,13 +57,20 @@ export function totals() {
 	const sayNote = () => say(note, `${notes.replicas} ${notes.curves}`.trim());
 	let asked = 0;
 
-	/** The numbers count the bindings of the other replicas too. */
+	/**
+	 * The numbers count the bindings of the other replicas too.
+	 * @param {BindingView[]} bindings
+	 * @param {ReplicaView[]} replicas
+	 */
 	function show(bindings, replicas) {
 		const all = [bindings, ...replicas.map((replica) => replica.bindings)].map(sums);
-		const sum = (name) => (all[0][name] === undefined ? undefined : total(all, (one) => one[name]));
-		TILES.forEach(([, name, , text], place) => say(tiles[place].querySelector('b'), text(sum(name))));
+		/** @param {keyof Sums} name */
+		const sum = (name) => total(all, (one) => one[name]);
+		TILES.forEach(([, name, , text], place) =>
+			say(find(tiles[place], 'b'), all[0][name] === undefined ? '–' : text(sum(name))),
+		);
 		say(
-			tiles[2].querySelector('span'),
+			find(tiles[2], 'span'),
 			[sum('queued') > 0 && bytes(sum('bytes')), sum('deferred') > 0 && `+ ${number(sum('deferred'))} deferred`]
 				.filter(Boolean)
 				.join(' '),
@@ -77,12 +87,17 @@ export function totals() {
 		if (points.length < 2) return;
 		notes.curves = `Curves: the last ${duration(secondsSince(points[0].at))}, times in ${zone()}`;
 		sayNote();
-		tiles.forEach((tile, place) => draw(tile.querySelector('.graph'), points, TILES[place]));
+		tiles.forEach((tile, place) => draw(find(tile, '.graph'), points, TILES[place]));
 	}
 	return { root, show, refresh };
 }
 
-/** The upper end of the vertical axis is the largest value. */
+/**
+ * The upper end of the vertical axis is the largest value.
+ * @param {HTMLElement} graph
+ * @param {PointView[]} points
+ * @param {(typeof TILES)[number]} tile
+ */
 function draw(graph, points, [name, , pick, text]) {
 	const values = points.map(pick);
 	const most = Math.max(...values);
@@ -95,7 +110,7 @@ function draw(graph, points, [name, , pick, text]) {
 	say(top, text(most || 1));
 	say(zero, 0);
 	say(first, clock(points[0].at).slice(0, 5));
-	say(last, clock(points.at(-1).at).slice(0, 5));
+	say(last, clock(points[points.length - 1].at).slice(0, 5));
 	const [title, area, stroke] = element.children;
 	stroke.setAttribute('d', line);
 	area.setAttribute('d', `${line}L${WIDTH} ${HEIGHT}L0 ${HEIGHT}Z`);

@@ -1,17 +1,22 @@
 // The dialog that gives an orphaned queue to a binding, or deletes it.
 
-import { changed, get, post } from './api.js';
+import { Problem, changed, get, post } from './api.js';
 import { announce, field, h, say, select } from './dom.js';
+import { bindingOf } from './model.js';
 
-/** The buttons for a condition. `queues()` returns the names of its orphaned queues. */
+/**
+ * The buttons for a condition. `queues()` returns the names of its orphaned queues.
+ * @param {() => string[]} queues
+ */
 export const unboundButtons = (queues) =>
-	[
-		['Reassign', false],
-		['Delete', true],
-	].map(([title, deletes]) =>
-		h('button', { type: 'button', class: 'small needs-admin', click: () => ask(queues(), deletes) }, title),
+	['Reassign', 'Delete'].map((title) =>
+		h('button', { type: 'button', class: 'small needs-admin', click: () => ask(queues(), title === 'Delete') }, title),
 	);
 
+/**
+ * @param {string[]} queues
+ * @param {boolean} deletes
+ */
 async function ask(queues, deletes) {
 	const queue = select(
 		'queue',
@@ -24,25 +29,28 @@ async function ask(queues, deletes) {
 		{ class: deletes ? 'danger' : 'main' },
 		deletes ? 'Delete for good' : 'Give the messages to it',
 	);
+	/** @param {Problem} problem */
 	const fail = (problem) => {
 		say(said, problem.detail || problem.message);
 		[said.hidden, act.disabled] = [false, false];
 	};
+	/** @param {Event} event */
 	const submit = async (event) => {
 		event.preventDefault();
 		act.disabled = true;
 		try {
-			const [route, binding] = queue.value.split('/');
-			if (deletes) await post('/api/v1/messages/delete', { filter: { route, binding }, keep_archive: true });
-			else await post(`/api/v1/queues/${queue.value}/reassign`, { to: to.value });
+			const orphan = bindingOf(queue.value);
+			if (deletes) await post('/api/v1/messages/delete', { body: { filter: orphan, keep_archive: true } });
+			else await post('/api/v1/queues/{route}/{binding}/reassign', { path: orphan, body: { to: to.value } });
 			announce(deletes ? 'The delete has begun.' : `${to.value} has the messages now.`);
 			dialog.close();
 			changed();
 			if (deletes) location.hash = '#/jobs';
-		} catch (problem) {
-			fail(problem);
+		} catch (error) {
+			fail(Problem.from(error));
 		}
 	};
+	/** @type {HTMLDialogElement} */
 	const dialog = h(
 		'dialog',
 		{ 'aria-labelledby': 'ask-title', class: 'ask', close: () => dialog.remove() },
@@ -76,7 +84,7 @@ async function ask(queues, deletes) {
 	try {
 		const names = (await get('/api/v1/bindings')).items.map(({ route, binding }) => `${route}/${binding}`);
 		to.append(...names.map((name) => h('option', { value: name }, name)));
-	} catch (problem) {
-		fail(problem);
+	} catch (error) {
+		fail(Problem.from(error));
 	}
 }
