@@ -30,6 +30,7 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      - run: cargo xtask setup --system
       - run: cargo xtask long
       # Each failed run is a scenario. Correct it, or add it to the known failures.
       - if: failure()

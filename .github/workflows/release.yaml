@@ -23,7 +23,15 @@ jobs:
       - uses: taiki-e/install-action@v2
         with:
           tool: mdbook
-      - run: apt-get update && apt-get install --yes --no-install-recommends man-db mosquitto qemu-user runc systemd-container
+      - name: Cross compilers, and the programs that try the packages
+        run: |
+          rustup target add {x86_64,aarch64}-unknown-linux-musl armv7-unknown-linux-musleabihf
+          dpkg --add-architecture arm64
+          dpkg --add-architecture armhf
+          apt-get update
+          apt-get install --yes --no-install-recommends gcc-{aarch64-linux-gnu,arm-linux-gnueabihf} \
+            libc6-dev-{arm64,armhf}-cross musl-dev:{amd64,arm64,armhf} man-db mosquitto podman qemu-user runc systemd-container
+        shell: bash
       - run: cargo xtask dist --try
       - name: The programs for ARM read the data folder of this release
         run: |
@@ -65,8 +73,8 @@ jobs:
             docker push "$image-$architecture"
           done
           docker buildx imagetools create --tag "$image" "$image"-{amd64,arm64,armhf}
-          sed --in-place "s|^image: .*|image: $image|" config/helm/bridge/values.yaml
-          helm package config/helm/bridge --destination chart
+          sed --in-place "s|^image: .*|image: $image|" config/helm/mqtt-bridge/values.yaml
+          helm package config/helm/mqtt-bridge --destination chart
           helm push chart/*.tgz "oci://$registry/charts"
       - name: Archives, packages, checksums and lists of components
         run: |

@@ -5,7 +5,7 @@ use std::{env, fs};
 
 use anyhow::{Context as _, Result};
 
-use crate::setup::{self, Consent};
+use crate::setup;
 use crate::step::{Report, TaskStep, root};
 
 /// How our own crates are compiled. Both builds have debug assertions, and share the libraries.
@@ -34,7 +34,7 @@ pub fn program(build: Build) -> Result<PathBuf> {
 
 /// Builds a program of the workspace with the libraries of the tests, and returns its path.
 pub(crate) fn binary(name: &str, build: Build) -> Result<PathBuf> {
-    setup::provide(setup::BUILD, Consent::Ask)?;
+    setup::provide(setup::BUILD)?;
     let arguments = format!(
         "build {} --workspace --all-features --locked --bin {name}",
         build.arguments()

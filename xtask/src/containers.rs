@@ -2,13 +2,13 @@
 
 use anyhow::Result;
 
-use crate::setup::{self, BUILD, CONTAINERS, Consent};
+use crate::setup::{self, BUILD, CONTAINERS};
 use crate::step::Report;
 use crate::test::{self, Suite};
 
 const FILTERSET: &str = "test(/(^|::)(api_server|containers|helm)::/)";
 
-/// Installs the programs, and runs the tests. Each test starts its own servers.
+/// Provides the programs, and runs the tests. Each test starts its own servers.
 pub(crate) fn run() -> Result<()> {
     let others = setup::named(&[
         "cargo-nextest",
@@ -18,7 +18,7 @@ pub(crate) fn run() -> Result<()> {
         "ip",
         "openssl",
     ]);
-    setup::require(&[BUILD, &others, CONTAINERS].concat(), Consent::Ask)?;
+    setup::require(&[BUILD, &others, CONTAINERS].concat())?;
     let mut report = Report::new(false);
     test::build_and_run(&mut report, Suite::Long, test::ALL_PROGRAMS, FILTERSET)?;
     report.finish()

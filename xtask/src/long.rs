@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 
-use crate::setup::{self, Consent};
+use crate::setup;
 use crate::step::{Report, TaskStep};
 use crate::test::{self, Suite};
 
@@ -17,7 +17,7 @@ pub(crate) struct LongArgs {
 pub(crate) fn run(args: &LongArgs) -> Result<()> {
     let mut report = Report::new(true);
     report.time("installation", || {
-        setup::require(&setup::everything(), Consent::Ask)
+        setup::require(&setup::everything())
     })?;
     // The searches are the steps that are most likely to find a defect, so they come first.
     let seconds = ["--seconds".to_owned(), args.seconds.to_string()];
@@ -39,6 +39,7 @@ fn other_builds(report: &mut Report) -> Result<()> {
     let documentation = "doc --workspace --all-features --no-deps --locked";
     report
         .run(TaskStep::cargo("documentation", documentation).env("RUSTDOCFLAGS", "-D warnings"))?;
+    report.run(TaskStep::cargo("crates", "package-shipped"))?;
     // With this variable, libFuzzer is not compiled. A check does not link it.
     let fuzz = TaskStep::cargo(
         "fuzz targets",

@@ -10,7 +10,7 @@ use anyhow::{Context as _, Result, ensure};
 use serde_json::Value;
 
 use self::changes::breaking;
-use crate::setup::{self, Consent};
+use crate::setup;
 use crate::step::{Report, TaskStep, output, root};
 
 /// The descriptions of what users and their programs rely on, in the folder `spec`.
@@ -19,13 +19,15 @@ const API: &str = "openapi.yaml";
 /// This folder in `spec` has the descriptions of the last release.
 const RELEASED: &str = "released";
 /// The files that name the version, each with the text before the version.
-const WITH_VERSION: [(&str, &str); 7] = [
+const WITH_VERSION: [(&str, &str); 8] = [
     ("Cargo.toml", "\nversion = \""),
+    // Behind the path of each shipped crate.
+    ("Cargo.toml", "\", version = \""),
     ("Dockerfile", "mqtt-bridge:"),
     ("docker-compose.yml", "mqtt-bridge:"),
-    ("config/helm/bridge/Chart.yaml", "\nversion: \""),
-    ("config/helm/bridge/Chart.yaml", "\nappVersion: \""),
-    ("config/helm/bridge/values.yaml", "mqtt-bridge:"),
+    ("config/helm/mqtt-bridge/Chart.yaml", "\nversion: \""),
+    ("config/helm/mqtt-bridge/Chart.yaml", "\nappVersion: \""),
+    ("config/helm/mqtt-bridge/values.yaml", "mqtt-bridge:"),
     ("docs/src/kubernetes.md", "mqtt-bridge:"),
 ];
 const UNRELEASED: &str = "## Unreleased\n";
@@ -90,7 +92,7 @@ pub(crate) fn run(args: &ReleaseArgs) -> Result<()> {
         git("status --porcelain")?.is_empty(),
         "commit or remove your changes first"
     );
-    setup::require(&setup::everything(), Consent::Ask)?;
+    setup::require(&setup::everything())?;
     println!(
         "if a step fails, take back the changes with\n  \
          git restore . && git clean -fd crates/bridge/tests/releases"
@@ -119,7 +121,7 @@ pub(crate) fn run(args: &ReleaseArgs) -> Result<()> {
         "--annotate",
         &format!("v{version}"),
         "--message",
-        &format!("bridge {version}"),
+        &format!("mqtt-bridge {version}"),
     ])?;
     println!(
         "v{version} is tagged. Next: `cargo xtask dist --try`, then push the branch and the tag"
@@ -268,6 +270,44 @@ mod tests {
             root()
                 .join(format!("crates/bridge/tests/releases/{last}"))
                 .is_dir()
+        );
+    }
+
+    /// `cargo package-shipped` shows the same and more, but it takes minutes and needs the registry.
+    #[test]
+    fn the_shipped_crates_can_be_packaged_one_after_the_other() {
+        let mut cargo = Command::new(crate::step::cargo());
+        cargo.args(["metadata", "--no-deps", "--offline", "--format-version=1"]);
+        let metadata = output(cargo.current_dir(root())).unwrap().stdout;
+        let metadata: Value = serde_json::from_slice(&metadata).unwrap();
+        let aliases = fs::read_to_string(root().join(".cargo/config.toml")).unwrap();
+        let mut waiting = Vec::new();
+        for package in metadata["packages"].as_array().unwrap() {
+            let name = package["name"].as_str().unwrap();
+            let is_shipped = package["publish"].is_null();
+            let is_excluded = aliases.split([' ', '\n', '"']).any(|word| word == name);
+            assert_ne!(is_shipped, is_excluded, "{name} in `package-shipped`");
+            // Cargo leaves out a dev-dependency that has no version.
+            let needs = package["dependencies"].as_array().unwrap().iter();
+            let needs: Vec<_> = needs
+                .filter(|it| it["path"].is_string() && (it["kind"] != "dev" || it["req"] != "*"))
+                .collect();
+            if is_shipped {
+                let has_versions = needs.iter().all(|it| it["req"] != "*");
+                assert!(has_versions, "a dependency of {name} has no version");
+                let needs = needs.iter().map(|it| it["name"].as_str().unwrap());
+                waiting.push((name, needs.collect::<Vec<_>>()));
+            }
+        }
+        while let Some(next) = waiting.iter().position(|(_, needs)| needs.is_empty()) {
+            let (packaged, _) = waiting.remove(next);
+            for (_, needs) in &mut waiting {
+                needs.retain(|name| *name != packaged);
+            }
+        }
+        assert!(
+            waiting.is_empty(),
+            "give a dev-dependency that closes a circle only a `path`: {waiting:?}"
         );
     }
 

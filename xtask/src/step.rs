@@ -8,6 +8,7 @@ use std::{env, fmt};
 
 use anyhow::{Context, Result, bail};
 pub use bridge_test_programs::root;
+use bridge_test_programs::search_path;
 
 /// One command, run at the root of the workspace.
 #[derive(Debug)]
@@ -47,17 +48,19 @@ impl TaskStep {
         let mut command = Command::new(program);
         command
             .args(arguments.split_whitespace())
-            .current_dir(root());
-        let path = env::var_os("PATH").unwrap_or_default();
-        if let Ok(path) = env::join_paths(env::split_paths(&path).chain([tools().join("bin")])) {
-            command.env("PATH", path);
-        }
+            .current_dir(root())
+            .env("PATH", search_path());
         Self { name, command }
     }
 
     /// Runs the same cargo that has started this program.
     pub fn cargo(name: &'static str, arguments: &str) -> Self {
-        let mut step = Self::new(name, cargo(), arguments);
+        Self::cargo_extension(name, &cargo(), arguments)
+    }
+
+    /// Runs a program that calls cargo. Cargo itself might prefer an older one in its own folder.
+    pub(crate) fn cargo_extension(name: &'static str, program: &str, arguments: &str) -> Self {
+        let mut step = Self::new(name, program, arguments);
         without_package_variables(&mut step.command);
         step
     }
@@ -69,7 +72,7 @@ impl TaskStep {
     }
 
     /// Sets an environment variable for the command.
-    pub fn env(mut self, name: &str, value: &str) -> Self {
+    pub fn env(mut self, name: &str, value: impl AsRef<OsStr>) -> Self {
         self.command.env(name, value);
         self
     }
@@ -249,11 +252,6 @@ pub fn without_package_variables(cargo: &mut Command) {
             cargo.env_remove(&name);
         }
     }
-}
-
-/// The folder into whose `bin` tools are installed.
-pub fn tools() -> PathBuf {
-    root().join("target/tools")
 }
 
 #[cfg(test)]

@@ -30,7 +30,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 use clap::{Args, Subcommand, value_parser};
 use serde_json::Value;
-use xtask::setup::{self, Consent};
+use xtask::setup;
 
 use contender::{Contender, Entrant, OtherBuild};
 use course::Course;
@@ -207,7 +207,7 @@ fn loads(args: &LoadArgs) -> Result<Vec<(Load, Vec<Contender>)>> {
 
 /// Builds the programs and runs all rounds. Returns a report for each load.
 fn measure(setup: &SetupArgs, loads: &[(Load, Vec<Contender>)]) -> Result<Vec<Report>> {
-    setup::require(&setup::named(&["newer brokers"]), Consent::Ask)?;
+    setup::require(&setup::named(&["Mosquitto", "newer brokers"]))?;
     let data_dir = build::data_dir(setup.data_dir.as_deref())?;
     let bridge = setup
         .bridge

@@ -12,7 +12,7 @@ use bridge_system_tests::interop::{
 use bridge_testkit::ProtocolLevel;
 use clap::ValueEnum as _;
 
-use xtask::setup::{self, Consent};
+use xtask::setup;
 use xtask::step::root;
 
 use crate::interruption;
@@ -84,7 +84,7 @@ pub(crate) fn run(args: &BrokersArgs) -> Result<()> {
     }
     let needed = installed.iter().flat_map(|broker| requirements(*broker));
     let needed: Vec<_> = needed.chain(&["Mosquitto"]).copied().collect();
-    if let Some(unmet) = setup::provide(&setup::named(&needed), Consent::Ask)?.first() {
+    if let Some(unmet) = setup::provide(&setup::named(&needed))?.first() {
         bail!(
             "{} is missing: install it, or choose other brokers with --only",
             unmet.name

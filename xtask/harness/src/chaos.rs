@@ -15,7 +15,7 @@ use bridge_testkit::ExceptionCounts;
 use clap::{ValueEnum as _, value_parser};
 use tokio::sync::watch;
 
-use xtask::setup::{self, Consent};
+use xtask::setup;
 use xtask::step::root;
 
 use crate::interruption;
@@ -66,7 +66,7 @@ pub(crate) fn run(args: &ChaosArgs) -> Result<()> {
         .copied()
         .collect();
     let needed = setup::named(&[&["Mosquitto", "namespaces"], &*needed].concat());
-    for unmet in setup::provide(&needed, Consent::Ask)? {
+    for unmet in setup::provide(&needed)? {
         ensure!(
             unmet.name == "namespaces",
             "{} is missing: install it, or choose other profiles",
@@ -198,7 +198,7 @@ const fn servers(profile: Profile) -> &'static [&'static str] {
     match profile {
         Profile::Replicas | Profile::MeterReplicas | Profile::Postgres => &["PostgreSQL"],
         Profile::Http => &["nginx"],
-        Profile::Kafka => &["Python", "Tansu", "Apache Kafka"],
+        Profile::Kafka => &["Python", "Python clients", "Apache Kafka"],
         Profile::Redis => &["Redis"],
         Profile::Amqp => &["Python", "Python clients", "newer brokers"],
         Profile::Nats => &["Python", "Python clients", "NATS"],

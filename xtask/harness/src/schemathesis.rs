@@ -10,8 +10,7 @@ use bridge_testkit::{Installation, Mosquitto, PortLease, RawClient, RawPublish, 
 use serde_json::Value;
 
 use xtask::build::Build;
-use xtask::setup;
-use xtask::setup::{SCHEMATHESIS, schemathesis_folder};
+use xtask::setup::{self, schemathesis_folder};
 use xtask::step::{root, shown};
 
 /// The admin token of the bridge under test.
@@ -29,7 +28,7 @@ fn program() -> PathBuf {
 
 /// Builds the bridge, starts it between brokers, produces some dead letters, and runs schemathesis.
 pub(crate) fn run() -> Result<()> {
-    setup::python_packages(&schemathesis_folder(), SCHEMATHESIS)?;
+    setup::require(&setup::named(&["Mosquitto", "Python", "schemathesis"]))?;
     let bridge = xtask::build::program(Build::Optimized)?;
     let runtime = tokio::runtime::Runtime::new().context("cannot start threads")?;
     runtime.block_on(try_out(&bridge))

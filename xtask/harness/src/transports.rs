@@ -7,11 +7,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
 use bridge_testkit::systems::{
-    HttpApp, InfluxDb, JetStream, Nginx, RabbitmqServer, RedisServer, SeaweedFs,
-    SystemUnderTest as _, Tansu,
+    ApacheKafka, HttpApp, InfluxDb, JetStream, Nginx, RabbitmqServer, RedisServer, SeaweedFs,
+    SystemUnderTest as _,
 };
 use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
-use bridge_testkit::{BindingLedger, Postgres, RawPublish, find_program};
+use bridge_testkit::{BindingLedger, Postgres, RawPublish, require_program};
 
 use xtask::setup;
 use xtask::step::{Report, TaskStep, output, root};
@@ -42,11 +42,9 @@ pub(crate) struct TransportsArgs {
 type Pair = (f64, f64);
 
 pub(crate) fn run(args: &TransportsArgs) -> Result<()> {
-    setup::run()?;
-    if find_program("ab").is_none() {
-        setup::install("apache2-utils")?;
-    }
-    let mut build = "build --release --workspace --features bridge/full,bridge/kafka \
+    let others = setup::named(&["InfluxDB", "Apache Kafka"]);
+    setup::require(&[setup::BUILD, setup::GATE, &others, &[setup::APACHE_BENCH]].concat())?;
+    let mut build = "build --release --workspace --features mqtt-bridge/full,mqtt-bridge/kafka \
         --example plain_amqp --example plain_nats --example plain_s3"
         .to_owned();
     build.extend(args.program.is_none().then_some(" --bin mqtt-bridge"));
@@ -184,7 +182,7 @@ async fn http(program: &str) -> Result<[Pair; 2]> {
     let ab = |clients: u32, url: &str| {
         timed(
             REQUESTS,
-            Command::new("ab")
+            Command::new(require_program("ab"))
                 .arg("-p")
                 .arg(&body)
                 .args(format!("-k -n {REQUESTS} -c {clients} {url}").split(' ')),
@@ -266,13 +264,13 @@ async fn post_all(port: u16, path: &'static str, bodies: Vec<String>) -> Result<
 }
 
 async fn kafka(program: &str) -> Result<[Pair; 2]> {
-    let kafka = Tansu::in_memory().await;
-    kafka.create("plain", 1).await;
-    kafka.create("out", 1).await;
-    let url = format!("kafka://{}", kafka.address());
+    let kafka = ApacheKafka::start(1).await;
+    kafka.client("create plain 1", "").await;
+    kafka.client("create out 1", "").await;
+    let url = format!("kafka://{}", kafka.addresses());
     let plain = async |action| {
         let seconds = kafka
-            .client(&format!("plain {action} {MESSAGES}"), "")
+            .client(&format!("{action} plain {MESSAGES}"), "")
             .await;
         seconds
             .trim()
@@ -293,7 +291,7 @@ async fn redis(program: &str) -> Result<[Pair; 2]> {
     let plain = |command: String| {
         timed(
             MESSAGES,
-            Command::new("redis-benchmark")
+            Command::new(require_program("redis-benchmark"))
                 .args(format!("-p {} -c 1 {command}", redis.port()).split(' ')),
         )
     };

@@ -5,13 +5,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use bridge_test_programs::{
-    APACHE_KAFKA_PACKAGES, CLIENT_PACKAGES, COMPOSE_PACKAGES, CONDA_BROKERS, KAFKA_PACKAGES,
-    KUBERNETES_PACKAGES, SEAWEEDFS_PACKAGES, apache_kafka_folder, clients_folder, compose_folder,
-    conda_brokers_folder, find_program, kafka_folder, kubernetes_folder, npm_folder,
-    postgres_folder, seaweedfs_folder,
+    APACHE_KAFKA_PACKAGES, CLIENT_PACKAGES, COMPOSE_PACKAGES, CONDA_BROKERS, KUBERNETES_PACKAGES,
+    SEAWEEDFS_PACKAGES, apache_kafka_folder, clients_folder, compose_folder, conda_brokers_folder,
+    kubernetes_folder, mosquitto_security_plugin, search_path, seaweedfs_folder,
 };
 
-use super::{Origin, Requirement, has_packages, tools};
+use super::{Origin, Requirement, has};
 use crate::step::{output, root};
 
 /// For building all crates.
@@ -19,171 +18,197 @@ pub const BUILD: &[Requirement] = &[
     Requirement {
         name: "make",
         why: "it builds librdkafka",
-        origin: Origin::Apt("make"),
-        is_met: || has("make"),
+        origin: Origin::System("make", || has("make")),
         only_for: None,
     },
     Requirement {
         name: "g++",
         why: "it builds librdkafka",
-        origin: Origin::Apt("g++"),
-        is_met: || has("g++"),
+        origin: Origin::System("g++", || has("g++")),
         only_for: None,
     },
     Requirement {
         name: "pkg-config",
         why: "it finds OpenSSL",
-        origin: Origin::Apt("pkg-config"),
-        is_met: || has("pkg-config"),
+        origin: Origin::System("pkg-config", || has("pkg-config")),
         only_for: None,
     },
     Requirement {
         name: "OpenSSL",
         why: "librdkafka needs its headers",
-        origin: Origin::Apt("libssl-dev"),
-        is_met: || succeeds("pkg-config --exists openssl"),
+        origin: Origin::System("libssl-dev", || succeeds("pkg-config --exists openssl")),
         only_for: None,
     },
 ];
+
+/// `.config/nextest.toml` names the oldest version that works.
+pub const NEXTEST: Requirement = Requirement {
+    name: "cargo-nextest",
+    why: "it runs the tests side by side",
+    origin: Origin::Crate(|| succeeds("cargo-nextest nextest show-config version")),
+    only_for: None,
+};
+
+/// For `cargo xtask transports`.
+pub const APACHE_BENCH: Requirement = Requirement {
+    name: "ab",
+    why: "the plain client of HTTP",
+    origin: Origin::Portable {
+        programs: "ab",
+        debian: "apache2-utils",
+        conda: "",
+    },
+    only_for: None,
+};
 
 /// For the tests of the gate.
 pub const GATE: &[Requirement] = &[
     Requirement {
         name: "openssl",
         why: "it makes certificates as the tutorials do",
-        origin: Origin::Apt("openssl"),
-        is_met: || has("openssl"),
+        origin: Origin::System("openssl", || has("openssl")),
         only_for: None,
     },
-    Requirement {
-        name: "cargo-nextest",
-        why: "it runs the tests side by side",
-        origin: Origin::Crate,
-        is_met: || has("cargo-nextest"),
-        only_for: None,
-    },
+    NEXTEST,
     Requirement {
         name: "Mosquitto",
         why: "the real broker of most tests (2.0 or newer)",
-        origin: Origin::Apt("mosquitto"),
-        is_met: || has("mosquitto"),
+        origin: Origin::Portable {
+            programs: "mosquitto mosquitto_passwd",
+            debian: "mosquitto",
+            conda: "mosquitto=2.0",
+        },
         only_for: None,
+    },
+    Requirement {
+        name: "Mosquitto's security plugin",
+        why: "it refuses subscriptions. The Mosquitto of conda-forge lacks it",
+        origin: Origin::Machine(|| mosquitto_security_plugin().is_some()),
+        only_for: Some(
+            "test(i27_a_denied_filter_is_named) | test(carries_all_but_what_is_denied) | test(where_replays_look_live) | test(a_status_topic_that_the_broker_refuses)",
+        ),
     },
     Requirement {
         name: "jq",
         why: "expressions are compared with it",
-        origin: Origin::Apt("jq"),
-        is_met: || has("jq"),
+        origin: Origin::Portable {
+            programs: "jq",
+            debian: "jq",
+            conda: "jq",
+        },
         only_for: None,
     },
     Requirement {
         name: "mosquitto_pub",
         why: "a test runs the commands of the book",
-        origin: Origin::Apt("mosquitto-clients"),
-        is_met: || has("mosquitto_pub"),
+        origin: Origin::Portable {
+            programs: "mosquitto_pub mosquitto_sub",
+            debian: "mosquitto-clients",
+            conda: "mosquitto=2.0",
+        },
         only_for: None,
     },
     Requirement {
         name: "PostgreSQL",
         why: "leases and the shared queue",
-        origin: Origin::Apt("postgresql"),
-        is_met: || postgres_folder().is_some(),
+        origin: Origin::Portable {
+            programs: "initdb postgres psql pg_basebackup pg_dump pg_restore",
+            debian: "postgresql",
+            conda: "postgresql",
+        },
         only_for: None,
     },
     Requirement {
         name: "nginx",
         why: "a real HTTP server",
-        origin: Origin::Apt("nginx-light"),
-        is_met: || has("nginx"),
+        origin: Origin::Portable {
+            programs: "nginx",
+            debian: "nginx-light",
+            conda: "nginx",
+        },
         only_for: None,
     },
     Requirement {
         name: "Redis",
         why: "Redis Streams (7.0 or newer)",
-        origin: Origin::Apt("redis-server"),
-        is_met: || has("redis-server"),
+        origin: Origin::Portable {
+            programs: "redis-server redis-cli redis-benchmark",
+            debian: "redis-server redis-tools",
+            conda: "redis-server",
+        },
         only_for: None,
     },
     Requirement {
         name: "ip",
         why: "a test has a network of its own",
-        origin: Origin::Apt("iproute2"),
-        is_met: || has("ip"),
+        origin: Origin::Portable {
+            programs: "ip",
+            debian: "iproute2",
+            conda: "",
+        },
         only_for: None,
     },
     Requirement {
         name: "Python",
-        why: "it installs Tansu and schemathesis",
-        origin: Origin::Apt("python3-venv"),
-        is_met: || succeeds("python3 -m ensurepip --version"),
-        only_for: None,
-    },
-    Requirement {
-        name: "Tansu",
-        why: "a Kafka broker and its client",
-        origin: Origin::Pip(kafka_folder, &KAFKA_PACKAGES),
-        is_met: || has_packages(&kafka_folder(), &KAFKA_PACKAGES),
+        why: "it installs the Python clients and schemathesis",
+        origin: Origin::System("python3-venv", || {
+            succeeds("python3 -m ensurepip --version")
+        }),
         only_for: None,
     },
     Requirement {
         name: "Python clients",
-        why: "the usual clients of RabbitMQ, NATS and S3, and DuckDB",
+        why: "the usual clients of Kafka, RabbitMQ, NATS and S3, and DuckDB",
         origin: Origin::Pip(clients_folder, &CLIENT_PACKAGES),
-        is_met: || has_packages(&clients_folder(), &CLIENT_PACKAGES),
-        only_for: Some("test(/amqp|jetstream|s3|objects::/)"),
+        only_for: Some("test(/amqp|apache_kafka|jetstream|s3|objects::/)"),
     },
     Requirement {
         name: "SeaweedFS",
         why: "a server with the API of S3",
         origin: Origin::Conda(seaweedfs_folder, &SEAWEEDFS_PACKAGES),
-        is_met: || has_packages(&seaweedfs_folder(), &SEAWEEDFS_PACKAGES),
         only_for: Some("test(/(_|:)s3/)"),
     },
     Requirement {
         name: "Chromium",
         why: "the operator's page in a real browser",
-        origin: Origin::Apt("chromium"),
-        is_met: || has("chromium"),
-        only_for: Some("test(/^(page|browser)::/)"),
-    },
-    Requirement {
-        name: "chromedriver",
-        why: "it controls the browser",
-        origin: Origin::Apt("chromium-driver"),
-        is_met: || has("chromedriver"),
+        origin: Origin::Portable {
+            programs: "chromium chromedriver",
+            debian: "chromium chromium-driver",
+            conda: "",
+        },
         only_for: Some("test(/^(page|browser)::/)"),
     },
     Requirement {
         name: "NATS",
         why: "another broker",
-        origin: Origin::Apt("nats-server"),
-        is_met: || has("nats-server"),
+        origin: Origin::Portable {
+            programs: "nats-server",
+            debian: "nats-server",
+            conda: "nats-server",
+        },
         only_for: Some("test(/(^|_|:)nats|jetstream/)"),
     },
     Requirement {
         name: "newer brokers",
         why: "Mosquitto 2.0.20 and RabbitMQ 4",
         origin: Origin::Conda(conda_brokers_folder, &CONDA_BROKERS),
-        is_met: || has_packages(&conda_brokers_folder(), &CONDA_BROKERS),
         only_for: Some("test(/conda_|amqp/)"),
     },
     Requirement {
         name: "namespaces",
         why: "processes with their own hostname, network and mounts",
-        origin: Origin::Machine,
-        is_met: || {
+        origin: Origin::Machine(|| {
             succeeds("unshare --uts --net --mount true")
                 || succeeds("unshare --user --map-root-user --uts --net --mount true")
-        },
+        }),
         only_for: Some(
-            "test(/^full_disk::/) | test(the_first_steps_work) | test(as_an_ordinary_user) | test(on_three_hosts) | test(comes_back_under_its_name) | test(another_program_has_filled) | test(while_the_volume_is_full) | test(i14_a_full_disk_makes)",
+            "test(/^full_disk::/) | test(the_first_steps_work) | test(as_an_ordinary_user) | test(on_three_hosts) | test(comes_back_under_its_name) | test(another_program_has_filled) | test(while_the_volume_is_full) | test(full_volume) | test(the_notice_of_a_full_disk) | test(each_condition_and_each_alert) | test(replicas::leave::) | test(replicas::scaling::)",
         ),
     },
     Requirement {
         name: "IPv6",
         why: "connections to [::1]",
-        origin: Origin::Machine,
-        is_met: || TcpListener::bind("[::1]:0").is_ok(),
+        origin: Origin::Machine(|| TcpListener::bind("[::1]:0").is_ok()),
         only_for: Some("test(ipv6)"),
     },
 ];
@@ -193,71 +218,69 @@ pub const LONG: &[Requirement] = &[
     Requirement {
         name: "PgBouncer",
         why: "a pooler in front of PostgreSQL",
-        origin: Origin::Apt("pgbouncer"),
-        is_met: || has("pgbouncer"),
+        origin: Origin::Portable {
+            programs: "pgbouncer",
+            debian: "pgbouncer",
+            conda: "",
+        },
         only_for: Some("test(pgbouncer)"),
     },
     Requirement {
         name: "InfluxDB",
         why: "a real HTTP server that takes batches",
-        origin: Origin::Apt("influxdb"),
-        is_met: || has("influxd"),
+        origin: Origin::Portable {
+            programs: "influxd",
+            debian: "influxdb",
+            conda: "",
+        },
         only_for: Some("test(influxdb)"),
-    },
-    Requirement {
-        name: "Redis Sentinel",
-        why: "a failover of Redis",
-        origin: Origin::Apt("redis-sentinel"),
-        is_met: || has("redis-sentinel"),
-        only_for: Some("test(sentinel)"),
     },
     Requirement {
         name: "RabbitMQ",
         why: "another broker",
-        origin: Origin::Apt("rabbitmq-server"),
-        is_met: || has("rabbitmq-server"),
+        origin: Origin::System("rabbitmq-server", || has("rabbitmq-server")),
         only_for: Some("test(rabbitmq) - test(conda_)"),
     },
     Requirement {
         name: "ejabberd",
         why: "another broker",
-        origin: Origin::Apt("ejabberd"),
-        is_met: || has("ejabberdctl"),
+        origin: Origin::System("ejabberd", || has("ejabberdctl")),
         only_for: Some("test(ejabberd)"),
     },
     Requirement {
         name: "ActiveMQ",
         why: "another broker",
-        origin: Origin::Apt("activemq libmqtt-client-java"),
-        is_met: || has("activemq") && Path::new("/usr/share/java/mqtt-client.jar").exists(),
+        origin: Origin::System("activemq libmqtt-client-java", || {
+            has("activemq") && Path::new("/usr/share/java/mqtt-client.jar").exists()
+        }),
         only_for: Some("test(activemq)"),
     },
     Requirement {
         name: "Apache Kafka",
-        why: "a cluster whose leaders are killed (a download of 1.5 GB)",
+        why: "the real Kafka, under faults (a download of 1.5 GB)",
         origin: Origin::Conda(apache_kafka_folder, &APACHE_KAFKA_PACKAGES),
-        is_met: || has_packages(&apache_kafka_folder(), &APACHE_KAFKA_PACKAGES),
         only_for: Some("test(apache_kafka)"),
     },
     Requirement {
         name: "npm",
         why: "it installs aedes and sparkplug-client",
-        origin: Origin::Apt("npm"),
-        is_met: || has("npm"),
+        origin: Origin::System("npm", || has("npm")),
         only_for: Some("test(/aedes|sparkplug_client/)"),
     },
     Requirement {
         name: "aedes",
         why: "another broker, and sparkplug-client as a Sparkplug node",
         origin: Origin::Npm,
-        is_met: || npm_folder().is_dir(),
         only_for: Some("test(/aedes|sparkplug_client/)"),
     },
     Requirement {
         name: "Prometheus",
         why: "the alert rules",
-        origin: Origin::Apt("prometheus"),
-        is_met: || has("prometheus"),
+        origin: Origin::Portable {
+            programs: "prometheus promtool",
+            debian: "prometheus",
+            conda: "prometheus",
+        },
         only_for: Some("test(each_condition_and_each_alert) | test(every_alert_rule_has_a_test)"),
     },
 ];
@@ -268,42 +291,40 @@ pub const CONTAINERS: &[Requirement] = &[
         name: "Kubernetes",
         why: "a cluster for the lease and the chart, and Helm",
         origin: Origin::Conda(kubernetes_folder, &KUBERNETES_PACKAGES),
-        is_met: || has_packages(&kubernetes_folder(), &KUBERNETES_PACKAGES),
         only_for: Some("test(/(^|::)(api_server|containers|helm)::/)"),
     },
     Requirement {
         name: "engines",
         why: "containerd runs pods, Docker runs docker-compose.yml, and podman builds images",
         origin: Origin::Unpacked(engines_folder, ENGINES),
-        is_met: || has_packages(&engines_folder(), ENGINES),
         only_for: Some("test(/^containers::/)"),
     },
     Requirement {
         name: "crun",
         why: "the engines need these programs and libraries, which have no service",
-        origin: Origin::Apt(
+        origin: Origin::System(
             "crun conmon dnsmasq-base iptables libdevmapper1.02.1 libgpgme11 libsubid4",
+            || {
+                ["crun", "conmon", "dnsmasq", "iptables"]
+                    .into_iter()
+                    .all(has)
+                    && succeeds("dpkg --status libdevmapper1.02.1 libgpgme11 libsubid4")
+            },
         ),
-        is_met: || {
-            ["crun", "conmon", "dnsmasq", "iptables"]
-                .into_iter()
-                .all(has)
-                && succeeds("dpkg --status libdevmapper1.02.1 libgpgme11 libsubid4")
-        },
         only_for: Some("test(/^containers::/)"),
     },
     Requirement {
         name: "Compose",
         why: "it runs docker-compose.yml",
         origin: Origin::Conda(compose_folder, &COMPOSE_PACKAGES),
-        is_met: || has_packages(&compose_folder(), &COMPOSE_PACKAGES),
         only_for: Some("test(/^containers::compose::/)"),
     },
     Requirement {
         name: "root",
         why: "containers need namespaces that only root may create",
-        origin: Origin::Machine,
-        is_met: || succeeds("unshare --net --mount --pid --fork --mount-proc true"),
+        origin: Origin::Machine(|| {
+            succeeds("unshare --net --mount --pid --fork --mount-proc true")
+        }),
         only_for: Some("test(/^containers::/)"),
     },
 ];
@@ -330,41 +351,38 @@ pub const LINTS: &[Requirement] = &[
     Requirement {
         name: "cargo-deny",
         why: "licences and sources of the dependencies",
-        origin: Origin::Crate,
-        is_met: || has("cargo-deny"),
+        origin: Origin::Crate(|| has("cargo-deny")),
         only_for: None,
     },
     Requirement {
         name: "mdbook",
         why: "it builds the book",
-        origin: Origin::Crate,
-        is_met: || has("mdbook"),
+        origin: Origin::Crate(|| has("mdbook")),
         only_for: None,
     },
     Requirement {
         name: "lychee",
         why: "it checks the links of the book",
-        origin: Origin::Crate,
-        is_met: || has("lychee"),
+        origin: Origin::Crate(|| has("lychee")),
+        only_for: None,
+    },
+    Requirement {
+        name: "Node.js",
+        why: "it runs Prettier and tsc for the operator's page",
+        origin: Origin::System("npm", || has("npm")),
         only_for: None,
     },
     Requirement {
         name: "actionlint",
         why: "it checks the GitHub workflows",
-        origin: Origin::Conda(actionlint_folder, &["actionlint=1.7"]),
-        is_met: || actionlint().is_file(),
+        origin: Origin::Portable {
+            programs: "actionlint",
+            debian: "",
+            conda: "actionlint=1.7",
+        },
         only_for: None,
     },
 ];
-
-fn actionlint_folder() -> PathBuf {
-    root().join("target/actionlint")
-}
-
-/// The program `actionlint`: the one in `PATH`, or else the one in `target`.
-pub fn actionlint() -> PathBuf {
-    find_program("actionlint").unwrap_or_else(|| actionlint_folder().join("bin/actionlint"))
-}
 
 /// For the steps of the long suite that try the admin API and the packages.
 pub const PACKAGES: &[Requirement] = &[
@@ -372,49 +390,53 @@ pub const PACKAGES: &[Requirement] = &[
         name: "schemathesis",
         why: "it tests the admin API against its description",
         origin: Origin::Pip(schemathesis_folder, SCHEMATHESIS),
-        is_met: || has_packages(&schemathesis_folder(), SCHEMATHESIS),
         only_for: None,
     },
     Requirement {
         name: "systemd-nspawn",
         why: "it tries the Debian package",
-        origin: Origin::Apt("systemd-container"),
-        is_met: || has("systemd-nspawn"),
+        origin: Origin::System("systemd-container", || has("systemd-nspawn")),
         only_for: None,
     },
+    CARGO_DEB,
     PODMAN,
     Requirement {
         name: "runc",
         why: "it tries the image",
-        origin: Origin::Apt("runc"),
-        is_met: || has("runc"),
+        origin: Origin::System("runc", || has("runc")),
         only_for: None,
     },
 ];
 
-fn has(program: &str) -> bool {
-    find_program(program).is_some() || tools().join("bin").join(program).is_file()
-}
-
 fn succeeds(line: &str) -> bool {
     let mut words = line.split(' ');
-    output(Command::new(words.next().unwrap_or_default()).args(words)).is_ok()
+    let mut command = Command::new(words.next().unwrap_or_default());
+    command.args(words).current_dir(root());
+    output(command.env("PATH", search_path())).is_ok()
 }
 
 /// A version that supports `OpenAPI` 3.1. It is fixed, because other versions may check other
 /// things.
-pub const SCHEMATHESIS: &[&str] = &["schemathesis==4.32.5"];
+const SCHEMATHESIS: &[&str] = &["schemathesis==4.32.5"];
 
 /// The folder of schemathesis.
 pub fn schemathesis_folder() -> PathBuf {
     root().join("target/schemathesis")
 }
 
+/// Builds the Debian package. Its version is fixed, so that equal files give an equal package.
+pub const CARGO_DEB: Requirement = Requirement {
+    name: "cargo-deb",
+    why: "it builds the Debian package",
+    // It leaves the compression to gzip, so it needs no optimization.
+    origin: Origin::Compiled(&["cargo-deb@3.8.0", "--debug", "--no-default-features"]),
+    only_for: None,
+};
+
 /// Builds the image.
 pub const PODMAN: Requirement = Requirement {
     name: "podman",
     why: "it builds and tries the image",
-    origin: Origin::Apt("podman"),
-    is_met: || has("podman"),
+    origin: Origin::System("podman", || has("podman")),
     only_for: None,
 };

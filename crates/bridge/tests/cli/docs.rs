@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use bridge_testkit::{Exception, promtool};
+use bridge_testkit::{Exception, promtool, require_program, search_path};
 use clap::ValueEnum as _;
 
 fn root() -> PathBuf {
@@ -54,6 +54,7 @@ fn bridge(arguments: &[&str], folder: &Path) -> Output {
         .unwrap()
 }
 
+#[cfg(feature = "full")]
 #[test]
 fn every_configuration_that_is_shown_is_accepted() {
     let mut seen = 0;
@@ -322,14 +323,12 @@ fn the_first_steps_work_as_they_are_written() {
     std::fs::write(folder.path().join("bridge.yaml"), config).unwrap();
     // Each command shows its name, and one that fails ends the script.
     let script = format!("set -ex\nip link set lo up\n{}", commands("first-steps.md"));
+    let mosquitto = require_program("mosquitto");
+    let script = script.replace("/usr/sbin/mosquitto", &format!("'{}'", mosquitto.display()));
     let programs = Path::new(env!("CARGO_BIN_EXE_mqtt-bridge"))
         .parent()
         .unwrap();
-    let path = format!(
-        "{}:/usr/sbin:{}",
-        programs.display(),
-        std::env::var("PATH").unwrap()
-    );
+    let path = format!("{}:{}", programs.display(), search_path().display());
     // The ports of the chapter may be taken on this machine. The end of the script ends what it has started.
     let namespaces = ["--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
     let unshare = |more: &[&str], program: &[&str]| {
@@ -339,8 +338,8 @@ fn the_first_steps_work_as_they_are_written() {
         command.output()
     };
     let works = |more: &[&str]| unshare(more, &["true"]).is_ok_and(|it| it.status.success());
-    // Root, or another user where the system allows it.
-    let ways: [&[&str]; 2] = [&[], &["--user", "--map-root-user"]];
+    // Root, or another user where the system allows it. Mapped to root, Mosquitto would fail to change its user.
+    let ways: [&[&str]; 2] = [&[], &["--user", "--map-current-user", "--keep-caps"]];
     let more = ways.into_iter().find(|more| works(more));
     let more = more.expect("this machine allows namespaces");
     let output = unshare(more, &["bash", "-c", &script]).unwrap();

@@ -5,9 +5,10 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 
 use tempfile::TempDir;
+use tokio::process::Command;
 
 use crate::port::PortLease;
-use crate::program::{Server, installed};
+use crate::program::{Server, provided};
 
 /// Debian's package lacks these libraries, which the connector needs. They are in `libmqtt-client-java`.
 const LIBRARIES: [&str; 3] = ["mqtt-client", "hawtdispatch", "hawtdispatch-transport"];
@@ -62,7 +63,7 @@ impl ActiveMq {
             let installed = Path::new("/usr/share/java").join(&file);
             symlink(installed, libraries.join(file)).expect("the folder is writable");
         }
-        let mut command = installed("java");
+        let mut command = Command::new(provided("/usr/bin/java".into(), "ActiveMQ"));
         command
             // Without the optimising compiler, it starts faster beside other tests.
             .args(["-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-Xmx512m"])

@@ -9,7 +9,7 @@ use std::process::Stdio;
 use std::time::Duration;
 use std::{env, fs, thread};
 
-use bridge_test_programs::{compose_folder, kubernetes_folder, postgres_folder, root};
+use bridge_test_programs::{compose_folder, find_program, kubernetes_folder, root, tools_folder};
 use tokio::process::Command;
 use tokio::time::timeout;
 
@@ -20,7 +20,7 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(180);
 /// This variable exists only in the namespaces. It names the file that a passed test writes.
 const PASSED_FILE: &str = "BRIDGE_TEST_PASSED_FILE";
 
-/// Runs `test` beside a Kubernetes of one node, which has the image of the program `bridge`.
+/// Runs `test` beside a Kubernetes of one node, which has the image of the program `mqtt-bridge`.
 ///
 /// The namespace `default` enforces the Pod Security Standard `restricted`, and three volumes can
 /// be claimed. All names below `example.com` lead to the node: see [`expose_to_pods`].
@@ -28,7 +28,7 @@ pub async fn with_kubernetes(bridge: &str, test: impl Future<Output = ()>) {
     run_in_namespaces("kubernetes.sh", bridge, test).await;
 }
 
-/// Runs `test` beside a Docker engine. It has the image of the program `bridge`, and images with
+/// Runs `test` beside a Docker engine. It has the image of the program `mqtt-bridge`, and images with
 /// the Mosquitto and the PostgreSQL of this machine, under the names in `docker-compose.yml`.
 pub async fn with_docker(bridge: &str, test: impl Future<Output = ()>) {
     run_in_namespaces("docker.sh", bridge, test).await;
@@ -87,7 +87,13 @@ async fn run_in_namespaces(script: &str, bridge: &str, test: impl Future<Output 
         compose_folder().join("bin"),
     ];
     let debian = ["/usr/sbin", "/usr/bin", "/sbin", "/bin"].map(PathBuf::from);
-    let path = env::join_paths(conda.into_iter().chain(debian)).expect("folders without a colon");
+    let path = env::join_paths(
+        conda
+            .into_iter()
+            .chain(debian)
+            .chain([tools_folder().join("bin")]),
+    )
+    .expect("folders without a colon");
     let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/containers");
     let thread = thread::current();
     // `unshare` ignores Ctrl-C, so it would outlive an interrupted test.
@@ -105,7 +111,8 @@ async fn run_in_namespaces(script: &str, bridge: &str, test: impl Future<Output 
         .env("REPOSITORY", root())
         .env("BRIDGE", bridge)
         .env("IMAGE", concat!("mqtt-bridge:", env!("CARGO_PKG_VERSION")))
-        .envs(postgres_folder().map(|programs| ("POSTGRES", programs)))
+        .env("TOOLS", tools_folder())
+        .envs(find_program("initdb").map(|program| ("INITDB", program)))
         .env(PASSED_FILE, &passed)
         .stdin(Stdio::null())
         .kill_on_drop(true);

@@ -3,9 +3,10 @@
 use std::fs;
 
 use tempfile::TempDir;
+use tokio::process::Command;
 
 use crate::port::PortLease;
-use crate::program::{ERLANG_FLAGS, Server, installed};
+use crate::program::{ERLANG_FLAGS, Server, provided};
 
 /// A running ejabberd from Debian, which supports MQTT 3.1.1 and 5. It is killed on drop.
 #[derive(Debug)]
@@ -38,7 +39,7 @@ impl Ejabberd {
         );
         fs::write(folder.path().join("ejabberd.yml"), config).expect("the config is writable");
         // `ejabberdctl` works only with the folders and the user of the system.
-        let mut command = installed("erl");
+        let mut command = Command::new(provided("/usr/bin/erl".into(), "ejabberd"));
         command
             .args(["-noinput", "-s", "ejabberd"])
             .env("ERL_FLAGS", ERLANG_FLAGS)

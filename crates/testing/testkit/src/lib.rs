@@ -5,7 +5,7 @@
 //!   [`Ejabberd`], [`ActiveMq`] and [`Aedes`] are other real brokers.
 //! - **Other servers:** [`Postgres`] is a real database, and [`Prometheus`] evaluates alert rules.
 //!   [`ApiServer`] is the API server of Kubernetes, and [`containers`] runs real pods and Docker.
-//!   [`systems`] has nginx, Redis and a Kafka broker, for the tests in [`mod@transport_conformance`].
+//!   [`systems`] has nginx, Redis and Apache Kafka, for the tests in [`mod@transport_conformance`].
 //! - **Connections:** [`Proxy`] breaks the connection to a broker. [`TlsFront`], [`WebSocketFront`]
 //!   and [`TunnelProxy`] add other ways to reach it. An [`CertificateAuthority`] creates the certificates during
 //!   the test.
@@ -46,6 +46,7 @@
     reason = "test code should fail loudly"
 )]
 
+#[cfg(feature = "browser")]
 pub mod browser;
 pub mod codec;
 pub mod containers;
@@ -101,7 +102,9 @@ pub use acceptor::Acceptor;
 pub use activemq::ActiveMq;
 pub use aedes::Aedes;
 pub use api_server::{ApiServer, helm};
-pub use bridge_test_programs::{NPM_PACKAGES, find_program, npm_folder};
+pub use bridge_test_programs::{
+    NPM_PACKAGES, find_program, npm_folder, require_program, search_path,
+};
 pub use certificates::{CertificateAuthority, CertifiedKeyFiles};
 pub use client::{ClientOptions, PublishReport, RawClient};
 pub use clock::TokioClock;
@@ -120,14 +123,14 @@ pub use installation::{Installation, TestConfig};
 pub use ledger::BindingLedger;
 pub use memory::resident_kib;
 pub use memory_store::MemoryStore;
-pub use mosquitto::{Mosquitto, MosquittoBuilder, require_mosquitto};
+pub use mosquitto::{Mosquitto, MosquittoBuilder};
 pub use nats::Nats;
 pub use network::MemoryStream;
 pub use numbered::{ArrivalCounts, number_of, numbered, trickle};
 pub use permit::ScriptedPermit;
 pub use port::PortLease;
 pub use postgres::{PgBouncer, Postgres};
-pub use process::{BridgeProcess, BridgeProcessBuilder, MetricSample, ScrapedMetrics};
+pub use process::{BridgeProcess, BridgeProcessBuilder, MetricSample, ScrapedMetrics, executable};
 pub use prometheus::{Prometheus, promtool};
 pub use proxy::{CutMode, ForwardedPacket, Proxy};
 pub use rabbitmq::Rabbitmq;

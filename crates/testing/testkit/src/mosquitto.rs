@@ -6,9 +6,9 @@ use std::fmt::Write as _;
 use std::fs::{self, OpenOptions};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
-use std::sync::OnceLock;
 use std::time::Duration;
 
+use bridge_test_programs::mosquitto_security_plugin;
 use serde_json::json;
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -20,7 +20,7 @@ use listener::{ListenerKind, MosquittoListener};
 
 use crate::certificates::CertifiedKeyFiles;
 use crate::port::PortLease;
-use crate::program::{conda_brokers_folder, find_program, word_after};
+use crate::program::{conda_brokers_folder, provided, require_program, word_after};
 use crate::signal::{self, Signal};
 use crate::wait::{wait_for, wait_until};
 
@@ -29,18 +29,6 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 /// How many times a start is tried: another program may take the port between the check and the
 /// bind.
 const ATTEMPTS: usize = 5;
-
-/// The path of the program mosquitto.
-///
-/// # Panics
-/// If it is not installed; the message says how to install it.
-pub fn require_mosquitto() -> &'static Path {
-    static FOUND: OnceLock<Option<PathBuf>> = OnceLock::new();
-    FOUND
-        .get_or_init(|| find_program("mosquitto"))
-        .as_deref()
-        .expect("mosquitto is not installed: run `cargo xtask setup`")
-}
 
 /// The settings of a broker; created by [`Mosquitto::builder`].
 #[derive(Debug, Clone)]
@@ -64,7 +52,10 @@ pub struct MosquittoBuilder {
 impl MosquittoBuilder {
     /// Runs the version from conda-forge, which has no security plugin.
     pub fn conda(mut self) -> Self {
-        self.program = Some(conda_brokers_folder().join("sbin/mosquitto"));
+        self.program = Some(provided(
+            conda_brokers_folder().join("sbin/mosquitto"),
+            "newer brokers",
+        ));
         self
     }
 
@@ -233,7 +224,8 @@ impl MosquittoBuilder {
             let _ = writeln!(config, "acl_file {folder}/acl");
         }
         if self.security.is_some() {
-            let plugin = find_security_plugin();
+            let plugin = mosquitto_security_plugin()
+                .expect("this Mosquitto lacks the plugin mosquitto_dynamic_security.so");
             let _ = writeln!(config, "plugin {}", plugin.display());
             let _ = writeln!(config, "plugin_opt_config_file {folder}/security.json");
         }
@@ -489,7 +481,7 @@ impl Mosquitto {
             program: builder
                 .program
                 .clone()
-                .unwrap_or_else(|| require_mosquitto().to_owned()),
+                .unwrap_or_else(|| require_program("mosquitto")),
             lease,
             listeners,
             folder,
@@ -585,21 +577,9 @@ fn security(rules: &[serde_json::Value], may_subscribe: bool) -> String {
     .to_string()
 }
 
-/// The path of the plugin `dynamic_security`, which is installed with mosquitto.
-fn find_security_plugin() -> PathBuf {
-    let debian = format!("/usr/lib/{}-linux-gnu", std::env::consts::ARCH);
-    let folders = [&*debian, "/usr/lib64", "/usr/lib", "/usr/local/lib"];
-    folders
-        .map(|folder| Path::new(folder).join("mosquitto_dynamic_security.so"))
-        .into_iter()
-        .find(|file| file.is_file())
-        .expect("mosquitto_dynamic_security.so is installed with mosquitto")
-}
-
 /// Hashes the passwords with the tool of mosquitto, which is in the same package.
 fn write_passwords(path: &Path, users: &[(String, String)]) {
-    let tool = find_program("mosquitto_passwd")
-        .expect("mosquitto_passwd is not installed: run `cargo xtask setup`");
+    let tool = require_program("mosquitto_passwd");
     fs::write(path, "").expect("the password file is writable");
     for (name, password) in users {
         let output = std::process::Command::new(&tool)

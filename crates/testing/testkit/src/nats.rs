@@ -8,7 +8,7 @@ use tokio::net::TcpStream;
 use tokio::process::Command;
 
 use crate::port::PortLease;
-use crate::program::{Server, find_program};
+use crate::program::{Server, require_program};
 use crate::wait::wait_for;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -56,9 +56,7 @@ impl Nats {
     }
 
     async fn launch(more_config: &str) -> Self {
-        let Some(program) = find_program("nats-server") else {
-            panic!("nats-server is not installed: run `cargo xtask setup`");
-        };
+        let program = require_program("nats-server");
         let (mqtt, clients) = (PortLease::take(), PortLease::take());
         let folder = tempfile::Builder::new()
             .prefix("bridge-nats-")

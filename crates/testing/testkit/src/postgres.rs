@@ -4,13 +4,12 @@ mod pooler;
 
 use std::ffi::OsStr;
 use std::fs::{self, OpenOptions, Permissions};
-use std::os::unix::fs::{PermissionsExt as _, chown};
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
-use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
-use bridge_test_programs::postgres_folder;
+use bridge_test_programs::require_program;
 use rustix::process::{Pid, Signal as Number, kill_process};
 use tempfile::TempDir;
 use tokio::process::{Child, Command};
@@ -25,12 +24,14 @@ use crate::wait::wait_for;
 /// How long a server may take to start or to stop.
 const TIMEOUT: Duration = Duration::from_secs(60);
 const SUPERUSER: &str = "postgres";
+/// The id of the user `nobody`, and of its group.
+const NOBODY: u32 = 65534;
 
 /// A running PostgreSQL with the database [`Postgres::DATABASE`]. Its owner is the user
 /// [`Postgres::USER`] with the password [`Postgres::PASSWORD`]. It is stopped on drop.
 ///
 /// PostgreSQL refuses to run as root. So if the test runs as root, the server runs as the user
-/// `postgres`.
+/// `nobody`.
 #[derive(Debug)]
 pub struct Postgres {
     lease: PortLease,
@@ -499,28 +500,22 @@ impl Drop for Postgres {
     }
 }
 
-/// The path of a program of PostgreSQL. Debian installs them outside of `PATH`, in a folder for
-/// each version.
-///
-/// # Panics
-/// If PostgreSQL is not installed; the message says how to install it.
-fn program(name: &str) -> PathBuf {
-    static FOLDER: OnceLock<Option<PathBuf>> = OnceLock::new();
-    let folder = FOLDER.get_or_init(postgres_folder).as_deref();
-    folder
-        .expect("PostgreSQL is not installed: run `cargo xtask setup`")
-        .join(name)
-}
-
 /// A command for a program of PostgreSQL. If the test runs as root, the command runs as another
 /// user, because PostgreSQL refuses to run as root.
 fn command(name: &str) -> Command {
-    unprivileged(&program(name))
+    unprivileged(&require_program(name))
 }
 
 fn unprivileged(program: &Path) -> Command {
     let mut command = Command::new(program);
     if let Some((user, group)) = server_user() {
+        let is_open = |path: &Path| fs::metadata(path).is_ok_and(|it| it.mode() & 0o001 != 0);
+        assert!(
+            program.ancestors().all(is_open),
+            "this server refuses to run as root, and no other user can reach {}: \
+             run the tests as an ordinary user, or move the checkout",
+            program.display()
+        );
         command.uid(user).gid(group);
     }
     command.env("LC_ALL", "C");
@@ -536,19 +531,9 @@ fn own(path: &Path) {
 
 /// The user and group of the server if the test runs as root.
 fn server_user() -> Option<(u32, u32)> {
-    if !rustix::process::geteuid().is_root() {
-        return None;
-    }
-    let users = fs::read_to_string("/etc/passwd").expect("/etc/passwd is readable");
-    let line = users
-        .lines()
-        .find_map(|line| line.strip_prefix("postgres:"))
-        .expect("the package postgresql creates the user postgres");
-    let mut ids = line.split(':').skip(1).map(str::parse);
-    match (ids.next(), ids.next()) {
-        (Some(Ok(user)), Some(Ok(group))) => Some((user, group)),
-        _ => panic!("/etc/passwd has an invalid line for postgres: {line}"),
-    }
+    rustix::process::geteuid()
+        .is_root()
+        .then_some((NOBODY, NOBODY))
 }
 
 /// The processes with this parent.

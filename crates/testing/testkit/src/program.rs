@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
-pub(crate) use bridge_test_programs::{conda_brokers_folder, find_program};
+pub(crate) use bridge_test_programs::{conda_brokers_folder, find_program, require_program};
 use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::process::{Child, Command};
 
@@ -127,12 +127,19 @@ fn watchdog(leader: &Child) -> Child {
         .expect("the shell starts")
 }
 
-/// A command for a program that has to be installed.
+/// A command for a program that has to be installed or unpacked.
 pub(crate) fn installed(name: &str) -> Command {
-    Command::new(
-        find_program(name)
-            .unwrap_or_else(|| panic!("{name} is not installed: run `cargo xtask setup`")),
-    )
+    Command::new(require_program(name))
+}
+
+/// Returns `program`, which belongs to this requirement of `cargo xtask setup`. It has to exist.
+pub(crate) fn provided(program: PathBuf, requirement: &str) -> PathBuf {
+    assert!(
+        program.is_file(),
+        "{} is missing: run `cargo xtask setup '{requirement}'`",
+        program.display()
+    );
+    program
 }
 
 /// Runs a client with this input, and returns its output. It has to succeed.

@@ -11,7 +11,7 @@ use tokio::process::Command;
 
 use crate::http;
 use crate::port::PortLease;
-use crate::program::{Server, find_program, installed};
+use crate::program::{Server, installed, require_program};
 use crate::wait::wait_for;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -31,9 +31,7 @@ impl Prometheus {
     /// # Panics
     /// If it is not installed or does not start; the message contains its log.
     pub async fn start(rules: &str) -> Self {
-        let Some(program) = find_program("prometheus") else {
-            panic!("prometheus is not installed: run `cargo xtask setup`");
-        };
+        let program = require_program("prometheus");
         let folder = tempfile::Builder::new()
             .prefix("bridge-prometheus-")
             .tempdir()

@@ -9,7 +9,7 @@ use tempfile::TempDir;
 use tokio::process::Command;
 
 use crate::port::PortLease;
-use crate::program::{ERLANG_FLAGS, Server, conda_brokers_folder, find_program};
+use crate::program::{ERLANG_FLAGS, Server, conda_brokers_folder, find_program, provided};
 
 /// A running RabbitMQ. The supported version of MQTT depends on its plugin: 3.1.1 before RabbitMQ
 /// 3.13. It is killed on drop.
@@ -193,7 +193,7 @@ async fn run(command: &mut Command, folder: &Path) -> Server {
 /// The start script and the port mapper of RabbitMQ 4.
 pub(crate) fn conda_programs() -> [PathBuf; 2] {
     let programs = ["lib/rabbitmq/sbin/rabbitmq-server", "bin/epmd"];
-    programs.map(|path| conda_brokers_folder().join(path))
+    programs.map(|path| provided(conda_brokers_folder().join(path), "newer brokers"))
 }
 
 /// The user for anonymous clients. It may do everything, except with the topic `denied` and those
@@ -232,7 +232,9 @@ pub(crate) fn definitions(denied: &str) -> Value {
 /// The start script and the port mapper of the system.
 fn installed_programs() -> [PathBuf; 2] {
     let programs = [find_server(), find_program("epmd")];
-    programs.map(|path| path.expect("rabbitmq-server is not installed: run `cargo xtask setup`"))
+    programs.map(|path| {
+        path.expect("rabbitmq-server is not installed: run `cargo xtask setup RabbitMQ`")
+    })
 }
 
 /// The path of the real start script. The wrapper in `PATH` works only for root or the user

@@ -4,6 +4,7 @@ use std::io::Write as _;
 use std::process::{Command, Stdio};
 
 use bridge_steps::Transform;
+use bridge_test_programs::require_program;
 use serde_json::Value;
 
 use crate::chain::{TestChain, jq, transform};
@@ -79,7 +80,7 @@ impl Generator {
 
 /// The outputs of jq for each payload, or `null` where it fails; `None` if it refuses the expression.
 fn ask_jq(source: &str) -> Option<Vec<Value>> {
-    let mut command = Command::new("jq");
+    let mut command = Command::new(require_program("jq"));
     command
         .args(["-c", &format!("try [{source}] catch null")])
         .env("TZ", "UTC");

@@ -1,6 +1,5 @@
 //! The process that controls the browser, and one session with it.
 
-use std::path::PathBuf;
 use std::time::Duration;
 
 use fantoccini::wd::{Capabilities, WebDriverCompatibleCommand};
@@ -14,7 +13,7 @@ use tokio::process::Command;
 use url::{ParseError, Url};
 
 use crate::port::PortLease;
-use crate::program::{Server, find_program};
+use crate::program::{Server, require_program};
 use crate::wait::wait_for;
 
 /// How long the driver may take to start.
@@ -32,8 +31,8 @@ pub(super) struct Driver {
 
 impl Driver {
     pub(super) async fn start() -> Self {
-        let browser = require("chromium");
-        let program = require("chromedriver");
+        let browser = require_program("chromium");
+        let program = require_program("chromedriver");
         let port = PortLease::take();
         let folder = tempfile::Builder::new().prefix("bridge-browser-").tempdir();
         let folder = folder.expect("a temporary folder");
@@ -113,9 +112,4 @@ fn capabilities(browser: &std::path::Path, profile: &std::path::Path) -> Capabil
             json!({ "binary": browser, "args": arguments }),
         ),
     ])
-}
-
-fn require(program: &str) -> PathBuf {
-    find_program(program)
-        .unwrap_or_else(|| panic!("{program} is not installed: run `cargo xtask setup`"))
 }

@@ -7,6 +7,15 @@ dockerd --data-root "$WORK/docker" --oom-score-adjust 0 --default-ulimit nofile=
 mkdir -p .docker/cli-plugins
 ln -s "$(command -v docker-compose)" .docker/cli-plugins/
 
+# A program is installed, or its Debian package is unpacked into a folder in TOOLS.
+shopt -s nullglob
+libraries=$(printf '%s:' "$TOOLS"/{mosquitto*,postgresql}/{,usr/}lib/*-linux-gnu*)
+PATH=$TOOLS/mosquitto/usr/sbin:$TOOLS/mosquitto_pub/usr/bin:$PATH
+POSTGRES=$(dirname "$INITDB")
+for unpacked in "$TOOLS"/postgresql/usr/lib/postgresql/*/bin; do
+    POSTGRES=$unpacked
+done
+
 # collect FOLDER PROGRAM...: busybox, and the programs with their libraries.
 collect() {
     local root=$1 file
@@ -14,8 +23,8 @@ collect() {
     install -D "$(command -v busybox)" "$root/bin/busybox"
     chroot "$root" /bin/busybox --install -s /bin
     mkdir "$root"/{etc,tmp}
-    for file in "$@" $(LD_LIBRARY_PATH='' ldd "$@" | grep -o '/[^ :]*' | sort -u); do
-        install -D "$file" "$root$file"
+    for file in "$@" $(LD_LIBRARY_PATH=$libraries ldd "$@" | grep -o '/[^ :]*' | sort -u); do
+        install -D "$file" "$root/${file#"$TOOLS"/*/}"
     done
 }
 # The name that docker-compose.yml has for an image.
@@ -25,7 +34,7 @@ collect mosquitto $(command -v mosquitto mosquitto_pub mosquitto_sub)
 install -d -o 1883 -g 1883 mosquitto/mosquitto/{data,config}
 
 collect postgres "$POSTGRES"/{postgres,initdb,pg_isready} "$POSTGRES"/../lib/{plpgsql,dict_snowball}.so
-tar -C / -c usr/share/{postgresql,zoneinfo} | tar -C postgres -x
+tar -C / -c usr/share/zoneinfo -C "${POSTGRES%usr/lib/*}" usr/share/postgresql | tar -C postgres -x
 echo 'postgres:x:70:70::/:/bin/sh' >postgres/etc/passwd
 install -d -m 700 -o 70 -g 70 postgres/var/lib/postgresql/data
 cat >postgres/start <<'END'
@@ -42,7 +51,7 @@ END
 
 await docker info
 tar -C mosquitto -c . | docker import -c 'CMD ["mosquitto", "-c", "/mosquitto/config/mosquitto.conf"]' - "$(name eclipse-mosquitto)"
-tar -C postgres -c . | docker import -c 'USER 70:70' -c "ENV PATH=$POSTGRES:/bin PGHOST=/tmp" -c 'CMD ["sh", "/start"]' - "$(name postgres)"
+tar -C postgres -c . | docker import -c 'USER 70:70' -c "ENV PATH=${POSTGRES#"$TOOLS"/postgresql}:/bin PGHOST=/tmp" -c 'CMD ["sh", "/start"]' - "$(name postgres)"
 DOCKER_BUILDKIT=1 docker build --quiet --tag "$IMAGE" --file Dockerfile image
 
 # While it waits, the shell also collects the processes that have lost their parent.

@@ -9,7 +9,7 @@ use tokio::process::Child;
 
 use super::{Postgres, TIMEOUT, own, unprivileged};
 use crate::port::PortLease;
-use crate::program::find_program;
+use crate::program::require_program;
 use crate::wait::wait_for;
 
 /// A pooler in transaction mode with a single connection to the server, which all its clients
@@ -39,8 +39,7 @@ impl PgBouncer {
         let file = folder.join("pgbouncer.ini");
         fs::write(&file, settings).expect("the folder is writable");
         own(&file);
-        let program = find_program("pgbouncer");
-        let program = program.expect("PgBouncer is not installed: run `cargo xtask setup`");
+        let program = require_program("pgbouncer");
         let mut command = unprivileged(&program);
         command.arg("--quiet").arg(file).stdin(Stdio::null());
         let child = command.kill_on_drop(true).spawn();

@@ -7,7 +7,7 @@ use serde_json::Value;
 use tokio::process::{Child, Command};
 
 use super::ServerMessage;
-use crate::program::run_client;
+use crate::program::{provided, run_client};
 
 /// A script with a client of one server. Its first line lists its actions.
 #[derive(Debug, Clone, Copy)]
@@ -48,7 +48,10 @@ impl PythonClient {
     }
 
     fn command(self, action: &str) -> Command {
-        let mut python = Command::new(clients_folder().join("bin/python"));
+        let mut python = Command::new(provided(
+            clients_folder().join("bin/python"),
+            "Python clients",
+        ));
         python.args(["-c", self.script, &self.port.to_string()]);
         python.args(action.split(' '));
         python

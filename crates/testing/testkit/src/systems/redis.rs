@@ -104,8 +104,8 @@ impl RedisSentinel {
             primary.port()
         );
         std::fs::write(&file, text).unwrap();
-        let mut command = installed("redis-sentinel");
-        command.arg(&file).current_dir(&folder);
+        let mut command = installed("redis-server");
+        command.arg(&file).arg("--sentinel").current_dir(&folder);
         let sentinel = Self {
             _server: Server::listening(&mut command, &folder.path().join("log"), port.port()).await,
             port,

@@ -10,7 +10,7 @@ use tempfile::TempDir;
 use tokio::process::Command;
 
 use super::{PythonClient, ServerMessage, SystemUnderTest, SystemWithLogin};
-use crate::program::{Server, run_client};
+use crate::program::{Server, provided, run_client};
 use crate::{PortLease, Proxy, RawPublish};
 
 const SCRIPT: &str = include_str!("s3.py");
@@ -176,7 +176,7 @@ impl Drop for SeaweedFs {
 }
 
 fn weed(arguments: &str) -> Command {
-    let mut command = Command::new(seaweedfs_folder().join("bin/weed"));
+    let mut command = Command::new(provided(seaweedfs_folder().join("bin/weed"), "SeaweedFS"));
     command.args(arguments.split(' '));
     command
 }

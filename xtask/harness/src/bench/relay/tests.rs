@@ -54,7 +54,7 @@ fn an_answer_that_is_not_to_the_oldest_message_ends_the_relay() {
 }
 
 #[tokio::test]
-#[ignore = "needs Mosquitto: `cargo xtask test --all` runs it"]
+#[ignore = "long suite: it needs Mosquitto"]
 async fn the_relay_carries_between_two_brokers_until_one_ends() {
     let load = Load {
         messages: 3_000,
