@@ -3,10 +3,9 @@ use std::time::Duration;
 
 use bridge_core::{ManualClock, Message, QoS};
 use bridge_runtime::{DeliveryMode, OnDeadLettersFull, OnFull, Qos0Policy};
+use bridge_runtime_fixture::{Setup, SinkReply, wait_until};
 use bridge_testkit::TokioClock;
 use tokio::time::sleep;
-
-use crate::fixture::{Setup, SinkReply, wait_until};
 
 #[tokio::test(start_paused = true)]
 async fn i13_a_full_queue_holds_the_source_back() {
@@ -85,7 +84,7 @@ async fn while_the_store_fails_messages_wait_in_order_and_are_not_acknowledged()
 
 #[tokio::test(start_paused = true)]
 async fn i20_a_dead_letter_waits_in_memory_until_it_can_be_written() {
-    use crate::fixture::SinkReply;
+    use bridge_runtime_fixture::SinkReply;
     for queued in [false, true] {
         let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
         fixture

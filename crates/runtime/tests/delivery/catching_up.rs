@@ -5,9 +5,8 @@ use std::num::NonZeroU32;
 use std::time::Duration;
 
 use bridge_runtime::{CatchUpOrder, DeliveryMode};
+use bridge_runtime_fixture::{Fixture, Setup, wait_until};
 use tokio::time::sleep;
-
-use crate::fixture::{Fixture, Setup, wait_until};
 
 /// A bridge whose destination returns after a minute. `waiting` messages are in the queue.
 async fn after_an_outage(waiting: usize, order: CatchUpOrder) -> Fixture {

@@ -6,10 +6,9 @@ use std::time::Duration;
 
 use bridge_core::{Clock, ManualClock, Reason, ReasonCode, Timestamp, View};
 use bridge_runtime::DeliveryMode;
+use bridge_runtime_fixture::{Fixture, Setup, SinkReply, wait_until};
 use bridge_testkit::TokioClock;
 use tokio::time::sleep;
-
-use crate::fixture::{Fixture, Setup, SinkReply, wait_until};
 
 const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_secs(60);

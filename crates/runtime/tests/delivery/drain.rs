@@ -4,9 +4,8 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bridge_runtime::{DeliveryMode, OnFull};
+use bridge_runtime_fixture::{Fixture, Setup, SinkReply, wait_until};
 use tokio::time::Instant;
-
-use crate::fixture::{Fixture, Setup, SinkReply, wait_until};
 
 async fn is_emptied(setup: Setup) {
     let fixture = setup.start();

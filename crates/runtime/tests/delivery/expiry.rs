@@ -3,11 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_control::{DeadLetterFilter, RedriveOptions, Selection};
 use bridge_core::{Clock, ClockJumps, ManualClock, Timestamp};
 use bridge_runtime::{DeliveryMode, OnExpired, OnFull};
-
-use crate::fixture::{Setup, wait_until};
+use bridge_runtime_fixture::Setup;
 
 const START: Timestamp = Timestamp::from_millis(1_764_486_000_000);
 
@@ -98,16 +96,6 @@ async fn a_message_older_than_max_age_expires() {
     fixture.waits(0, (0, 0, 2)).await;
     assert_eq!(fixture.sink().accepted(), [2]);
     assert_eq!(fixture.sink().messages()[0].properties.message_expiry, None);
-
-    // A redriven message does not expire because of its old age.
-    let all = Selection::Matching {
-        filter: DeadLetterFilter::default(),
-        limit: 10,
-    };
-    let control = fixture.control();
-    let options = RedriveOptions::default();
-    control.redrive(all, options).await.unwrap();
-    wait_until("they are sent", || fixture.sink().accepted() == [2, 0, 1]).await;
 }
 
 #[tokio::test(start_paused = true)]

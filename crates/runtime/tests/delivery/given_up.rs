@@ -4,11 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bridge_control::{DeadLetterFilter, Selection};
 use bridge_core::{DeliveryStore, Reason, ReasonCode, StoredEntry, View};
 use bridge_runtime::{DeliveryMode, OnDeadLettersFull};
-
-use crate::fixture::{Fixture, NOT_WAITED, Setup, SinkReply, queue_key, wait_until};
+use bridge_runtime_fixture::{Fixture, NOT_WAITED, Setup, SinkReply, queue_key, wait_until};
 
 fn refuse_bad(fixture: &Fixture) {
     fixture
@@ -132,42 +130,6 @@ async fn i13_with_policy_hold_dead_letters_wait_until_there_is_room() {
         let (_, _, unsettled) = fixture.stop().await;
         assert_eq!(unsettled, 0);
     }
-}
-
-#[tokio::test(start_paused = true)]
-async fn i13_about_a_thousand_dead_letters_wait_for_room_and_deleting_some_lets_them_in() {
-    let fixture = Setup::new(DeliveryMode::StoreAndForward)
-        .adjust(|spec| {
-            spec.dead_letters.max_entries = 1;
-            spec.dead_letters.on_full = OnDeadLettersFull::Hold;
-        })
-        .start();
-    refuse_bad(&fixture);
-    fixture.source.arrive_many(3_000, "bad");
-    fixture.acknowledges(3_000).await;
-    fixture.sink().connect();
-    let held = || fixture.metric("dead_letters_held", 0, None);
-    wait_until("held", || {
-        let kept = fixture.waiting(0) == (2_999, 0, 1);
-        kept && held() >= 1_024 && fixture.binding(0).open == held()
-    })
-    .await;
-    // The messages that were in flight when the limit was reached wait for room too.
-    let most = 1_024 + 50;
-    assert!(held() <= most, "{}", held());
-    let control = fixture.control();
-    for gone in 1..=100 {
-        let all = Selection::Matching {
-            filter: DeadLetterFilter::default(),
-            limit: 1,
-        };
-        assert_eq!(control.delete(all).await.unwrap().len(), 1);
-        // Nothing else happens at the binding.
-        fixture.waits(0, (2_999 - gone, 0, 1)).await;
-    }
-    assert!(held() <= most, "{}", held());
-    let (_, _, unsettled) = fixture.stop().await;
-    assert_eq!(unsettled, 0);
 }
 
 #[tokio::test(start_paused = true)]

@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use bridge_core::Name;
 use bridge_runtime::{DeliveryMode, OnFull};
-
-use crate::fixture::{Fixture, NOT_WAITED, Setup, SinkReply, wait_until};
+use bridge_runtime_fixture::{Fixture, NOT_WAITED, Setup, SinkReply, wait_until};
 
 fn small_queue() -> Setup {
     Setup::new(DeliveryMode::StoreAndForward).queue(1, OnFull::Backpressure)

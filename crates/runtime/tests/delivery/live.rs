@@ -2,9 +2,8 @@ use std::time::Duration;
 
 use bridge_core::View;
 use bridge_runtime::{DeliveryMode, OnExpired, RetainPolicy};
+use bridge_runtime_fixture::{Fixture, Setup, SinkReply, name, wait_until};
 use futures_util::FutureExt;
-
-use crate::fixture::{Fixture, Setup, SinkReply, wait_until};
 
 fn numbers(range: std::ops::Range<u64>) -> Vec<u64> {
     range.collect()
@@ -226,4 +225,21 @@ async fn a_stop_closes_the_sessions_even_if_the_store_fails() {
     assert!(stopped.is_err(), "{stopped:?}");
     let closed = &fixture.sinks[0].closed;
     assert!(closed.load(std::sync::atomic::Ordering::SeqCst));
+}
+
+#[tokio::test(start_paused = true)]
+async fn i24_a_scrape_during_a_rename_leaves_no_gauge_under_the_old_name() {
+    let setup = Setup::new(DeliveryMode::Outbox);
+    let mut route = setup.route();
+    let mut fixture = setup.start();
+    fixture.source.arrive_many(3, "t");
+    fixture.waits(0, (3, 0, 0)).await;
+    route.bindings[0].name = name("b1");
+    fixture.reload(&route);
+    // The worker has not run since the reload, so the lane still has its old settings.
+    let depths = |fixture: &Fixture| [0, 1].map(|n| fixture.metric("queue_depth", n, None));
+    assert_eq!(depths(&fixture), [0, 3]);
+    fixture.sink().connect();
+    fixture.waits(0, (0, 0, 0)).await;
+    assert_eq!(depths(&fixture), [0, 0]);
 }

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use bridge_core::{BoxFuture, OrderBy, QoS, Topic};
 use bridge_runtime::{BindingSpec, ConditionType, DeliveryMode};
+use bridge_runtime_fixture::{Fixture, Setup, name, wait_until};
 use bridge_testkit::{
     Behaviour, MemoryStream, Proxy, PublishReply, RawConnAck, RawPacket, RawProperty,
     ScriptedBroker, SeededRng, TokioClock,
@@ -19,8 +20,6 @@ use bridge_transport::{
 };
 use bridge_transport_kit::{Roles, Session as _, SessionUse, SessionWriter};
 use tokio::time::{Instant, sleep};
-
-use crate::fixture::{Fixture, Setup, name, wait_until};
 
 const WINDOW: [RawProperty; 1] = [RawProperty::ReceiveMaximum(20)];
 

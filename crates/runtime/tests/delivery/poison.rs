@@ -6,8 +6,7 @@ use std::time::Duration;
 
 use bridge_core::{ManualClock, Reason, Sink, Timestamp, View};
 use bridge_runtime::{DeliveryMode, OnFull};
-
-use crate::fixture::{Fixture, Setup, SinkReply, name, wait_until};
+use bridge_runtime_fixture::{Fixture, Setup, SinkReply, name, wait_until};
 
 /// Ends the connection on every message of the topic `bad` while the switch is on.
 pub(crate) fn close_on_bad(fixture: &Fixture) -> Arc<AtomicBool> {

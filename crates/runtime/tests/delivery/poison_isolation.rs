@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use bridge_core::{ManualClock, Reason, Timestamp, View};
 use bridge_runtime::DeliveryMode;
+use bridge_runtime_fixture::{Fixture, Setup};
 
-use crate::fixture::{Fixture, Setup};
 use crate::poison::{close_on_bad, reconnecting_until};
 
 const INTERVAL: Duration = Duration::from_secs(120);

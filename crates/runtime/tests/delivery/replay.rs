@@ -2,8 +2,7 @@ use std::time::Duration;
 
 use bridge_core::{Reason, ReasonCode, View};
 use bridge_runtime::{ConditionType, DeliveryMode};
-
-use crate::fixture::{Fixture, Setup, SinkReply, wait_until};
+use bridge_runtime_fixture::{Fixture, Setup, SinkReply, wait_until};
 
 fn numbers(range: std::ops::Range<u64>) -> Vec<u64> {
     range.collect()

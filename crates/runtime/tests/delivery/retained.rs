@@ -5,9 +5,8 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bridge_runtime::DeliveryMode;
+use bridge_runtime_fixture::{Fixture, Setup, SinkReply, wait_until};
 use tokio::time::sleep;
-
-use crate::fixture::{Fixture, Setup, SinkReply, wait_until};
 
 /// Puts `count` retained messages of one topic into the queue.
 async fn with_retained(count: u64) -> Fixture {

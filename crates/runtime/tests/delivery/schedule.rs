@@ -4,10 +4,9 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use bridge_runtime::DeliveryMode;
+use bridge_runtime_fixture::{Disk, Setup, SinkReply, name, wait_until};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
-
-use crate::fixture::{Disk, Setup, SinkReply, name, wait_until};
 
 #[tokio::test(start_paused = true)]
 async fn i24_the_ledger_balances_after_any_schedule() {

@@ -2,8 +2,7 @@
 
 use bridge_core::QoS;
 use bridge_runtime::{DeliveryMode, OnFull};
-
-use crate::fixture::{Fixture, Setup, SinkReply, wait_until};
+use bridge_runtime_fixture::{Fixture, Setup, SinkReply, wait_until};
 
 /// A binding with a window of 50 whose destination is connected, but answers nothing.
 async fn halted(setup: Setup) -> Fixture {

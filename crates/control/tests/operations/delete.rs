@@ -7,12 +7,13 @@ use std::time::Duration;
 use bridge_control::{ControlError, Deletion, JobState, JobStatus, MessageFilter};
 use bridge_core::{ManualClock, TopicFilter};
 use bridge_runtime::DeliveryMode;
+use bridge_runtime_fixture::{Setup, SinkReply, wait_until};
 use bridge_testkit::TokioClock;
 
-use crate::fixture::{Fixture, Setup, SinkReply, wait_until};
+use crate::controlled::{Controlled, StartControlled as _};
 use crate::job::ended;
 
-fn delete(fixture: &Fixture, topic: &str) -> Result<JobStatus, ControlError> {
+fn delete(fixture: &Controlled, topic: &str) -> Result<JobStatus, ControlError> {
     let mut filter = MessageFilter::default();
     filter.which.topics.filter = Some(TopicFilter::parse(topic).unwrap());
     let deletion = Deletion {
@@ -25,7 +26,7 @@ fn delete(fixture: &Fixture, topic: &str) -> Result<JobStatus, ControlError> {
 }
 
 /// The even messages have the topic `keep`, and the odd ones `erase`.
-async fn arrive_pairs(fixture: &Fixture, pairs: usize) {
+async fn arrive_pairs(fixture: &Controlled, pairs: usize) {
     for _ in 0..pairs {
         fixture.source.arrive("keep");
         fixture.source.arrive("erase");
@@ -35,7 +36,7 @@ async fn arrive_pairs(fixture: &Fixture, pairs: usize) {
 
 #[tokio::test]
 async fn i24_a_message_is_delivered_or_deleted_while_its_queue_drains_and_never_both() {
-    let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
+    let fixture = Setup::new(DeliveryMode::StoreAndForward).start_controlled();
     arrive_pairs(&fixture, 1_000).await;
     fixture.sink().connect();
     wait_until("the first are sent", || fixture.sink().offered() > 0).await;
@@ -52,13 +53,13 @@ async fn i24_a_message_is_delivered_or_deleted_while_its_queue_drains_and_never_
 
 #[tokio::test]
 async fn a_message_that_is_delivered_after_the_read_is_not_deleted_too() {
-    let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
+    let fixture = Setup::new(DeliveryMode::StoreAndForward).start_controlled();
     arrive_pairs(&fixture, 1).await;
     let binding = fixture
         .runtime
         .handle()
         .topology
-        .binding(&crate::fixture::key("b0"));
+        .binding(&bridge_runtime_fixture::key("b0"));
     let purge = bridge_runtime::operator::BindingPurge::begin(binding.unwrap());
     let page = fixture.view(0, bridge_core::View::Queue).await;
     assert!(purge.drop_entry(&page[0]));
@@ -71,7 +72,7 @@ async fn a_message_that_is_delivered_after_the_read_is_not_deleted_too() {
 
 #[tokio::test]
 async fn deferred_messages_are_deleted_and_their_topic_flows_again() {
-    let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
+    let fixture = Setup::new(DeliveryMode::StoreAndForward).start_controlled();
     fixture.sink().policy(|it| match it.topic.as_str() {
         "erase" => SinkReply::Refuse(0x87),
         _ => SinkReply::Accept,
@@ -93,7 +94,7 @@ async fn a_message_in_flight_is_reported_and_no_second_delete_runs_meanwhile() {
     let clock = Arc::new(ManualClock::new(TokioClock::START));
     let setup = Setup::new(DeliveryMode::StoreAndForward).clock(&clock);
     let setup = setup.adjust(|spec| spec.max_in_flight = 2.try_into().unwrap());
-    let fixture = setup.start();
+    let fixture = setup.start_controlled();
     fixture.sink().policy(|_| SinkReply::Hold);
     arrive_pairs(&fixture, 3).await;
     fixture.sink().connect();

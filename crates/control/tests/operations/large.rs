@@ -10,12 +10,13 @@ use bridge_core::{
     ReasonCode, StoredMessage, Timestamp, Topic, TopicFilter,
 };
 use bridge_runtime::DeliveryMode;
+use bridge_runtime_fixture::{Disk, Setup, name, queue_key, wait_until};
 
-use crate::fixture::{Disk, Fixture, Setup, name, queue_key, wait_until};
+use crate::controlled::{Controlled, StartControlled as _};
 
 /// Puts `count` dead letters of 256 bytes into each of `bindings` bindings, one per second, with
 /// four reasons in turn.
-async fn fill(fixture: &Fixture, bindings: usize, count: u64) {
+async fn fill(fixture: &Controlled, bindings: usize, count: u64) {
     let destination = |binding: usize, number: u64| {
         let at = Timestamp::from_millis(number * 1_000);
         let code = 0x97 + u8::try_from(number % 4).unwrap();
@@ -69,7 +70,7 @@ async fn a_page_of_a_million_dead_letters_takes_less_than_50_ms() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
         .data(Disk::real())
-        .start();
+        .start_controlled();
     fill(&fixture, 2, 500_000).await;
     let control = fixture.control();
     let none = DeadLetterFilter::default;
@@ -171,7 +172,7 @@ async fn a_page_of_a_million_dead_letters_takes_less_than_50_ms() {
 }
 
 /// The latencies of messages that arrive every 2 ms until `end` returns true.
-async fn latencies(fixture: &Fixture, mut end: impl FnMut(usize) -> bool) -> Vec<Duration> {
+async fn latencies(fixture: &Controlled, mut end: impl FnMut(usize) -> bool) -> Vec<Duration> {
     let seen: Arc<Mutex<Vec<(u64, Instant)>>> = Arc::default();
     let note = seen.clone();
     fixture.sink().policy(move |message| {
@@ -182,7 +183,7 @@ async fn latencies(fixture: &Fixture, mut end: impl FnMut(usize) -> bool) -> Vec
                 .unwrap();
             note.lock().unwrap().push((number, Instant::now()));
         }
-        crate::fixture::SinkReply::Accept
+        bridge_runtime_fixture::SinkReply::Accept
     });
     let mut sent = Vec::new();
     while !end(sent.len()) {
@@ -220,7 +221,7 @@ fn say(what: &str, times: &[Duration]) {
 async fn beside_a_job(kind: JobKind) {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .data(Disk::real())
-        .start();
+        .start_controlled();
     fill(&fixture, 1, 100_000).await;
     fixture.go_live().await;
     let before = latencies(&fixture, |sent| sent >= 1_000).await;

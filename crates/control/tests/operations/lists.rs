@@ -11,8 +11,9 @@ use bridge_core::{
     ReasonCode, Seq, StoredMessage, Timestamp, Topic, TopicFilter,
 };
 use bridge_runtime::DeliveryMode;
+use bridge_runtime_fixture::{Disk, Setup, key, name, queue_key};
 
-use crate::fixture::{Disk, Fixture, Setup, key, name, queue_key};
+use crate::controlled::{Controlled, StartControlled as _};
 use crate::job::ended;
 
 const REASONS: [Reason; 4] = [
@@ -34,7 +35,7 @@ struct Known {
 
 /// Creates dead letters with all reasons at two bindings. They were given up in another order than
 /// they arrived.
-async fn filled(fixture: &Fixture, count: u64) -> Vec<Known> {
+async fn filled(fixture: &Controlled, count: u64) -> Vec<Known> {
     let mut known = Vec::new();
     for number in 0..count {
         let binding = key(&format!("b{}", number % 2));
@@ -109,7 +110,7 @@ fn filters() -> Vec<DeadLetterFilter> {
 #[tokio::test(start_paused = true)]
 async fn every_page_is_full_and_its_total_exact_by_reason_time_and_binding() {
     let setup = Setup::new(DeliveryMode::StoreAndForward).bindings(2);
-    let fixture = setup.start();
+    let fixture = setup.start_controlled();
     let known = filled(&fixture, 120).await;
     let control = fixture.control();
     for filter in filters() {
@@ -142,7 +143,7 @@ async fn every_page_is_full_and_its_total_exact_by_reason_time_and_binding() {
 async fn added_and_removed_dead_letters_change_the_total_of_their_reason() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
-        .start();
+        .start_controlled();
     let mut known = filled(&fixture, 40).await;
     let control = fixture.control();
     let filter = DeadLetterFilter {
@@ -170,7 +171,7 @@ async fn added_and_removed_dead_letters_change_the_total_of_their_reason() {
 async fn a_job_for_one_reason_reads_no_other_dead_letters() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
-        .start();
+        .start_controlled();
     filled(&fixture, 80).await;
     let control = fixture.control();
     let filter = DeadLetterFilter {
@@ -192,7 +193,7 @@ async fn a_job_for_one_reason_reads_no_other_dead_letters() {
 async fn a_topic_search_reads_only_dead_letters_with_the_given_reason() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
-        .start();
+        .start_controlled();
     let known = filled(&fixture, 80).await;
     let control = fixture.control();
     let filter = DeadLetterFilter {
@@ -213,7 +214,7 @@ async fn a_topic_search_reads_only_dead_letters_with_the_given_reason() {
 }
 
 /// Makes the disk lose all messages in the journal.
-fn lose_all(fixture: &Fixture) {
+fn lose_all(fixture: &Controlled) {
     let Disk::Real(folder) = &fixture.data else {
         unreachable!("the test has a real disk")
     };
@@ -234,7 +235,7 @@ async fn a_page_has_no_more_entries_than_were_asked_for_when_none_can_be_read() 
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .data(Disk::real())
         .bindings(2)
-        .start();
+        .start_controlled();
     let known = filled(&fixture, 60).await;
     lose_all(&fixture);
     let control = fixture.control();

@@ -9,9 +9,8 @@ use bridge_control::{
 use bridge_core::{DeliveryStore, View};
 use bridge_queue::Journal;
 use bridge_runtime::{DeliveryMode, OfflineRuntime, OnFull, RouteSpec, Trail};
+use bridge_runtime_fixture::{Disk, Setup, SinkReply, key, name, queue_key};
 use bridge_testkit::TokioClock;
-
-use crate::fixture::{Disk, Setup, SinkReply, key, name, queue_key};
 
 const MODE: DeliveryMode = DeliveryMode::StoreAndForward;
 

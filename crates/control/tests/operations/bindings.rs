@@ -6,9 +6,10 @@ use std::time::Duration;
 use bridge_control::{ControlError, InjectTarget, RedriveVerdict};
 use bridge_core::{ManualClock, Message, Timestamp, Topic};
 use bridge_runtime::{DeliveryMode, OnFull};
+use bridge_runtime_fixture::{Setup, SinkReply, key, name, wait_until};
 use tokio::time::Instant;
 
-use crate::fixture::{Fixture, Setup, SinkReply, key, name, wait_until};
+use crate::controlled::StartControlled as _;
 
 const LONG: Option<Duration> = Some(Duration::from_secs(20));
 
@@ -20,7 +21,7 @@ fn message(text: &str) -> Message {
 async fn a_paused_binding_queues_and_goes_on_in_order() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
-        .start();
+        .start_controlled();
     fixture.go_live().await;
     let control = fixture.control();
     // Two messages are being sent when the binding is paused. One is accepted, one is lost.
@@ -67,7 +68,7 @@ async fn a_paused_binding_queues_and_goes_on_in_order() {
 
 #[tokio::test(start_paused = true)]
 async fn a_pause_outlasts_an_outage_and_a_stop_loses_nothing() {
-    let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
+    let fixture = Setup::new(DeliveryMode::StoreAndForward).start_controlled();
     let control = fixture.control();
     control.pause(&key("b0")).unwrap();
     fixture.is_in(0, "paused").await;
@@ -80,7 +81,9 @@ async fn a_pause_outlasts_an_outage_and_a_stop_loses_nothing() {
     );
     let (_, data, unsettled) = fixture.stop().await;
     assert_eq!(unsettled, 0);
-    let fixture = Setup::new(DeliveryMode::StoreAndForward).data(data).start();
+    let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .data(data)
+        .start_controlled();
     assert!(!fixture.binding(0).paused, "a pause ends with the process");
     fixture.go_live().await;
     assert_eq!(fixture.sink().accepted(), [0, 1, 2]);
@@ -90,7 +93,7 @@ async fn a_pause_outlasts_an_outage_and_a_stop_loses_nothing() {
 async fn i24_a_test_message_goes_through_the_pipeline_or_to_one_binding_and_is_counted() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
-        .start();
+        .start_controlled();
     fixture.sinks[1].policy(|_| SinkReply::Refuse(0x99));
     fixture.go_live().await;
     let control = fixture.control();
@@ -130,7 +133,7 @@ async fn i13_a_test_message_is_stored_at_no_binding_if_one_has_no_room() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
         .queue(1, OnFull::DropOldest)
-        .start();
+        .start_controlled();
     let control = fixture.control();
     let route = name("route");
     let one = InjectTarget::Binding(name("b1"));
@@ -163,7 +166,7 @@ async fn i08_a_test_message_that_the_store_fails_on_puts_nothing_out_of_order() 
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .clock(&clock)
         .adjust(|spec| spec.max_in_flight = 3.try_into().unwrap())
-        .start();
+        .start_controlled();
     fixture.go_live().await;
     fixture.sink().policy(|_| SinkReply::Hold);
     fixture.source.arrive_many(5, "t");
@@ -199,7 +202,7 @@ async fn i08_a_test_message_that_the_store_fails_on_puts_nothing_out_of_order() 
 
 #[tokio::test(start_paused = true)]
 async fn i11_a_message_queued_during_a_pending_move_is_still_sent() {
-    let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
+    let fixture = Setup::new(DeliveryMode::StoreAndForward).start_controlled();
     fixture.source.arrive("refused");
     fixture.acknowledges(1).await;
     fixture
@@ -227,21 +230,4 @@ async fn i11_a_message_queued_during_a_pending_move_is_still_sent() {
     fixture.waits(0, (0, 0, 1)).await;
     fixture.store.answer_moves(true);
     fixture.ledger_balances(0).await;
-}
-
-#[tokio::test(start_paused = true)]
-async fn i24_a_scrape_during_a_rename_leaves_no_gauge_under_the_old_name() {
-    let setup = Setup::new(DeliveryMode::Outbox);
-    let mut route = setup.route();
-    let mut fixture = setup.start();
-    fixture.source.arrive_many(3, "t");
-    fixture.waits(0, (3, 0, 0)).await;
-    route.bindings[0].name = name("b1");
-    fixture.reload(&route);
-    // The worker has not run since the reload, so the lane still has its old settings.
-    let depths = |fixture: &Fixture| [0, 1].map(|n| fixture.metric("queue_depth", n, None));
-    assert_eq!(depths(&fixture), [0, 3]);
-    fixture.sink().connect();
-    fixture.waits(0, (0, 0, 0)).await;
-    assert_eq!(depths(&fixture), [0, 0]);
 }

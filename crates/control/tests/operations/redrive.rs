@@ -11,9 +11,11 @@ use bridge_control::{
 use bridge_core::{
     BindingKey, ManualClock, QoS, Reason, ReasonCode, Seq, Timestamp, TopicFilter, View,
 };
-use bridge_runtime::{DeliveryMode, OnFull};
+use bridge_runtime::{DeliveryMode, OnDeadLettersFull, OnExpired, OnFull};
+use bridge_runtime_fixture::{Setup, SinkReply, name, wait_until};
+use bridge_testkit::TokioClock;
 
-use crate::fixture::{Fixture, Setup, SinkReply, name};
+use crate::controlled::{Controlled, StartControlled as _};
 use crate::job::ended;
 
 const WAIT: RedriveOptions = RedriveOptions {
@@ -34,8 +36,8 @@ fn all() -> Selection {
 
 /// A route whose binding `n` refuses everything, with `count` dead letters there. They are refused
 /// from the queue, so they keep the numbers of their arrival.
-async fn with_dead_letters(setup: Setup, n: usize, count: usize) -> Fixture {
-    let fixture = setup.start();
+async fn with_dead_letters(setup: Setup, n: usize, count: usize) -> Controlled {
+    let fixture = setup.start_controlled();
     fixture.sinks[n].policy(|_| SinkReply::Refuse(0x99));
     fixture.source.arrive_many(count, "t");
     fixture.acknowledges(count).await;
@@ -44,11 +46,11 @@ async fn with_dead_letters(setup: Setup, n: usize, count: usize) -> Fixture {
     fixture
 }
 
-fn mended(fixture: &Fixture, n: usize) {
+fn mended(fixture: &Controlled, n: usize) {
     fixture.sinks[n].policy(|_| SinkReply::Accept);
 }
 
-async fn ids(fixture: &Fixture) -> Vec<EntryId> {
+async fn ids(fixture: &Controlled) -> Vec<EntryId> {
     let control = fixture.control();
     let filter = DeadLetterFilter::default();
     let entries = control.list(&filter, 10_000, None).await.unwrap().entries;
@@ -81,7 +83,7 @@ async fn i22_a_redrive_reaches_the_binding_that_refused_and_no_other() {
 #[tokio::test(start_paused = true)]
 async fn a_binding_that_is_live_and_idle_delivers_a_redrive_at_once_in_every_mode() {
     for mode in [DeliveryMode::StoreAndForward, DeliveryMode::Outbox] {
-        let fixture = Setup::new(mode).start();
+        let fixture = Setup::new(mode).start_controlled();
         fixture.sink().policy(|_| SinkReply::Refuse(0x99));
         fixture.sink().connect();
         fixture.source.arrive("t");
@@ -298,7 +300,9 @@ async fn i22_what_a_removed_binding_left_is_listed_kept_and_can_be_deleted() {
     let setup = Setup::new(DeliveryMode::StoreAndForward).bindings(2);
     let fixture = with_dead_letters(setup, 1, 3).await;
     let (_, data, _) = fixture.stop().await;
-    let fixture = Setup::new(DeliveryMode::StoreAndForward).data(data).start();
+    let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .data(data)
+        .start_controlled();
     let control = fixture.control();
     let filter = DeadLetterFilter::default();
     let page = control.list(&filter, 10, None).await.unwrap();
@@ -332,7 +336,7 @@ async fn i22_what_a_removed_binding_left_is_listed_kept_and_can_be_deleted() {
 #[tokio::test(start_paused = true)]
 async fn i13_a_dead_letter_stays_if_its_redrive_finds_the_queue_full() {
     let setup = Setup::new(DeliveryMode::StoreAndForward).queue(2, OnFull::DropOldest);
-    let fixture = setup.start();
+    let fixture = setup.start_controlled();
     fixture.sink().policy(|_| SinkReply::Refuse(0x99));
     fixture.go_live().await;
     for count in 1..=5 {
@@ -372,7 +376,7 @@ async fn i13_a_dead_letter_stays_if_its_redrive_finds_the_queue_full() {
 async fn i08_an_expired_dead_letter_is_not_redriven_and_stays() {
     let clock = Arc::new(ManualClock::new(Timestamp::from_millis(1_764_486_000_000)));
     let setup = Setup::new(DeliveryMode::StoreAndForward).clock(&clock);
-    let fixture = setup.start();
+    let fixture = setup.start_controlled();
     fixture.sink().policy(|_| SinkReply::Refuse(0x99));
     fixture
         .source
@@ -437,7 +441,9 @@ async fn i24_the_ledger_balances_with_deletes() {
     assert_eq!(fixture.metric("dead_letters_deleted_total", 0, None), 4);
     fixture.ledger_balances(0).await;
     let (_, data, _) = fixture.stop().await;
-    let fixture = Setup::new(DeliveryMode::StoreAndForward).data(data).start();
+    let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .data(data)
+        .start_controlled();
     assert_eq!(fixture.metric("carried_over", 0, None), 6);
     fixture.ledger_balances(0).await;
 }
@@ -455,7 +461,9 @@ async fn i21_a_redrive_survives_a_restart() {
     let (_, data, _) = fixture.stop().await;
     let stopped = control.redrive(one.clone(), NOW).await;
     assert_eq!(stopped, Err(ControlError::Stopping));
-    let fixture = Setup::new(DeliveryMode::StoreAndForward).data(data).start();
+    let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .data(data)
+        .start_controlled();
     assert_eq!(fixture.waiting(0), (1, 0, 2));
     assert_eq!(ids(&fixture).await, [before[0].clone(), before[2].clone()]);
     // Only the old process knew the new message id, so the entry is not found.
@@ -470,7 +478,7 @@ async fn i21_a_redrive_survives_a_restart() {
 #[tokio::test(start_paused = true)]
 async fn paging_continues_correctly_while_entries_are_added_and_removed() {
     let setup = Setup::new(DeliveryMode::StoreAndForward).bindings(2);
-    let fixture = setup.start();
+    let fixture = setup.start_controlled();
     for sink in &fixture.sinks {
         sink.policy(|_| SinkReply::Refuse(0x99));
     }
@@ -509,7 +517,7 @@ async fn paging_continues_correctly_while_entries_are_added_and_removed() {
 async fn a_list_applies_its_filter() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
-        .start();
+        .start_controlled();
     for sink in &fixture.sinks {
         sink.policy(|message| match message.topic.as_str() {
             "good" => SinkReply::Accept,
@@ -584,7 +592,7 @@ async fn a_list_applies_its_filter() {
 }
 
 /// Refuses everything as not authorized while the switch is on.
-fn deny(fixture: &Fixture) -> Arc<AtomicBool> {
+fn deny(fixture: &Controlled) -> Arc<AtomicBool> {
     let denied = Arc::new(AtomicBool::new(true));
     let asked = denied.clone();
     fixture.sink().policy(move |_| {
@@ -599,7 +607,7 @@ fn deny(fixture: &Fixture) -> Arc<AtomicBool> {
 
 #[tokio::test(start_paused = true)]
 async fn a_redrive_retries_the_deferred_messages_of_its_topic_at_once() {
-    let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
+    let fixture = Setup::new(DeliveryMode::StoreAndForward).start_controlled();
     let denied = deny(&fixture);
     fixture.source.arrive("t");
     fixture.acknowledges(1).await;
@@ -628,4 +636,60 @@ async fn a_redrive_retries_the_deferred_messages_of_its_topic_at_once() {
     assert_eq!(redrive().await, Some(RedriveVerdict::Delivered));
     assert_eq!(fixture.sink().accepted(), [0, 1]);
     fixture.ledger_balances(0).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn i13_about_a_thousand_dead_letters_wait_for_room_and_deleting_some_lets_them_in() {
+    let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .adjust(|spec| {
+            spec.dead_letters.max_entries = 1;
+            spec.dead_letters.on_full = OnDeadLettersFull::Hold;
+        })
+        .start_controlled();
+    fixture.sink().policy(|_| SinkReply::Refuse(0x99));
+    fixture.source.arrive_many(3_000, "bad");
+    fixture.acknowledges(3_000).await;
+    fixture.sink().connect();
+    let held = || fixture.metric("dead_letters_held", 0, None);
+    wait_until("held", || {
+        let kept = fixture.waiting(0) == (2_999, 0, 1);
+        kept && held() >= 1_024 && fixture.binding(0).open == held()
+    })
+    .await;
+    // The messages that were in flight when the limit was reached wait for room too.
+    let most = 1_024 + 50;
+    assert!(held() <= most, "{}", held());
+    let control = fixture.control();
+    for gone in 1..=100 {
+        let all = Selection::Matching {
+            filter: DeadLetterFilter::default(),
+            limit: 1,
+        };
+        assert_eq!(control.delete(all).await.unwrap().len(), 1);
+        // Nothing else happens at the binding.
+        fixture.waits(0, (2_999 - gone, 0, 1)).await;
+    }
+    assert!(held() <= most, "{}", held());
+    let (_, _, unsettled) = fixture.stop().await;
+    assert_eq!(unsettled, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_redriven_message_does_not_expire_because_of_its_old_age() {
+    let hour = Duration::from_secs(3_600);
+    let clock = Arc::new(ManualClock::new(TokioClock::START));
+    let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .adjust(move |spec| {
+            spec.queue.max_age = Some(hour);
+            spec.on_expired = OnExpired::DeadLetter;
+        })
+        .clock(&clock)
+        .start_controlled();
+    fixture.source.arrive_many(2, "t");
+    fixture.acknowledges(2).await;
+    clock.advance(hour * 2);
+    fixture.sink().connect();
+    fixture.waits(0, (0, 0, 2)).await;
+    fixture.control().redrive(all(), NOW).await.unwrap();
+    wait_until("they are sent", || fixture.sink().accepted() == [0, 1]).await;
 }

@@ -1,14 +1,26 @@
-//! A runtime between a test source and test sinks, over a real journal.
+//! A runtime between a test source and test sinks, over a real journal. The tests of `bridge-runtime`
+//! and of `bridge-control` share it.
+//!
+//! The functions return boxed futures, because each test program would compile an `async fn` again.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::indexing_slicing,
+    clippy::missing_panics_doc,
+    reason = "test code should fail loudly"
+)]
+
+pub mod steps;
 
 mod sink;
 mod source;
 mod store;
 
+use std::any::Any;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_control::{Control, Controller};
 use bridge_core::{
     Backoff, BindingKey, Clock, DeliveryStore, ManualClock, Name, QoS, ReadLimit, Sink, Source,
     StoredEntry, Subscription, Template, TopicFilter, View,
@@ -20,23 +32,26 @@ use bridge_runtime::{
 };
 use bridge_testkit::TokioClock;
 use bridge_trail::{OutcomeKind, Trail, TrailQuery};
+use futures_util::future::LocalBoxFuture;
 use prometheus::Registry;
 
-pub(crate) use self::sink::{SinkReply, TestSink};
-pub(crate) use self::source::TestSource;
+pub use self::sink::{SinkReply, TestSink};
+pub use self::source::TestSource;
 use self::store::TrailKeeper;
-pub(crate) use self::store::{Disk, SwitchedStore};
+pub use self::store::{Disk, SwitchedStore};
 
-pub(crate) fn name(text: &str) -> Name {
+/// The name with this text.
+pub fn name(text: &str) -> Name {
     Name::parse(text).unwrap()
 }
 
 /// The key under which the store has the messages of a binding.
-pub(crate) fn queue_key(binding: &str) -> BindingKey {
+pub fn queue_key(binding: &str) -> BindingKey {
     format!("route/{binding}@{binding}@test").parse().unwrap()
 }
 
-pub(crate) fn key(binding: &str) -> BindingKey {
+/// The key of a binding of the route.
+pub fn key(binding: &str) -> BindingKey {
     BindingKey::new(name("route"), name(binding))
 }
 
@@ -46,27 +61,44 @@ const TIMEOUT: Duration = Duration::from_secs(25);
 /// How long a stop may wait for unsettled messages.
 const DRAIN: Duration = Duration::from_secs(60);
 /// A stop that only waits for the disk is shorter than this.
-pub(crate) const NOT_WAITED: Duration = Duration::from_millis(100);
+pub const NOT_WAITED: Duration = Duration::from_millis(100);
 
-pub(crate) async fn wait_until(what: &str, condition: impl FnMut() -> bool) {
-    bridge_testkit::wait_until(what, TIMEOUT, condition).await;
+/// Waits until `condition` holds. `what` names it in the failure.
+pub fn wait_until<'a>(
+    what: &'a str,
+    condition: impl FnMut() -> bool + 'a,
+) -> LocalBoxFuture<'a, ()> {
+    wait_until_boxed(what, Box::new(condition))
+}
+
+fn wait_until_boxed<'a>(
+    what: &'a str,
+    condition: Box<dyn FnMut() -> bool + 'a>,
+) -> LocalBoxFuture<'a, ()> {
+    Box::pin(bridge_testkit::wait_until(what, TIMEOUT, condition))
 }
 
 /// A route named `route` from `#` to one binding for each sink.
-pub(crate) struct Fixture {
-    pub(crate) source: Arc<TestSource>,
-    pub(crate) sinks: Vec<Arc<TestSink>>,
-    pub(crate) store: Arc<SwitchedStore>,
-    pub(crate) registry: Registry,
-    pub(crate) runtime: Runtime,
-    controller: Controller,
-    pub(crate) data: Disk,
-    pub(crate) trail: Trail,
+pub struct Fixture {
+    /// The source of the route.
+    pub source: Arc<TestSource>,
+    /// The sink of each binding.
+    pub sinks: Vec<Arc<TestSink>>,
+    /// The store of the runtime.
+    pub store: Arc<SwitchedStore>,
+    /// The metrics.
+    pub registry: Registry,
+    /// The runtime under test.
+    pub runtime: Runtime,
+    /// The disk of the journal.
+    pub data: Disk,
+    /// The trail of this run.
+    pub trail: Trail,
     _trail_keeper: TrailKeeper,
 }
 
 /// The settings of the fixture.
-pub(crate) struct Setup {
+pub struct Setup {
     mode: DeliveryMode,
     bindings: usize,
     adjust: Box<dyn Fn(&mut BindingSpec)>,
@@ -76,7 +108,8 @@ pub(crate) struct Setup {
 }
 
 impl Setup {
-    pub(crate) fn new(mode: DeliveryMode) -> Self {
+    /// One binding, on a simulated disk.
+    pub fn new(mode: DeliveryMode) -> Self {
         Self {
             mode,
             bindings: 1,
@@ -87,48 +120,51 @@ impl Setup {
         }
     }
 
-    pub(crate) fn bindings(mut self, count: usize) -> Self {
+    /// Uses this many bindings, named `b0`, `b1` and so on.
+    pub fn bindings(mut self, count: usize) -> Self {
         self.bindings = count;
         self
     }
 
-    pub(crate) fn queue(self, max_entries: u64, on_full: OnFull) -> Self {
+    /// Limits each queue. This replaces an earlier [`Self::adjust`].
+    pub fn queue(self, max_entries: u64, on_full: OnFull) -> Self {
         self.adjust(move |spec| {
             spec.queue.max_entries = max_entries;
             spec.queue.on_full = on_full;
         })
     }
 
-    pub(crate) fn adjust(mut self, adjust: impl Fn(&mut BindingSpec) + 'static) -> Self {
+    /// Changes the settings of each binding.
+    pub fn adjust(mut self, adjust: impl Fn(&mut BindingSpec) + 'static) -> Self {
         self.adjust = Box::new(adjust);
         self
     }
 
     /// Uses a clock that the test controls.
-    pub(crate) fn clock<C: Clock + 'static>(mut self, clock: &Arc<C>) -> Self {
+    pub fn clock<C: Clock + 'static>(mut self, clock: &Arc<C>) -> Self {
         self.clock = clock.clone();
         self
     }
 
     /// Uses a clock that stands still, so that no message is written only because it waits (I31).
-    pub(crate) fn stopped_clock(self) -> Self {
+    pub fn stopped_clock(self) -> Self {
         self.clock(&Arc::new(ManualClock::new(TokioClock::START)))
     }
 
     /// Sends to this sink instead of the test sinks.
-    pub(crate) fn sink(mut self, sink: Arc<dyn Sink>) -> Self {
+    pub fn sink(mut self, sink: Arc<dyn Sink>) -> Self {
         self.sink = Some(sink);
         self
     }
 
     /// Uses this disk, for example with the data of an earlier run.
-    pub(crate) fn data(mut self, data: Disk) -> Self {
+    pub fn data(mut self, data: Disk) -> Self {
         self.data = data;
         self
     }
 
     /// The route that the fixture would start.
-    pub(crate) fn route(&self) -> RouteSpec {
+    pub fn route(&self) -> RouteSpec {
         let bindings = (0..self.bindings).map(|n| {
             let mut spec = BindingSpec {
                 name: name(&format!("b{n}")),
@@ -192,7 +228,8 @@ impl Setup {
         }
     }
 
-    pub(crate) fn start(self) -> Fixture {
+    /// Starts the runtime. The sinks are not connected yet.
+    pub fn start(self) -> Fixture {
         let route = self.route();
         let mut data = self.data;
         let store = Arc::new(data.open_store());
@@ -226,7 +263,6 @@ impl Setup {
             sinks,
             store,
             registry,
-            controller: Controller::new(runtime.handle().clone()),
             runtime,
             data,
             trail,
@@ -236,12 +272,8 @@ impl Setup {
 }
 
 impl Fixture {
-    pub(crate) fn control(&self) -> Control {
-        self.controller.control()
-    }
-
     /// Changes to this route, with the same source and sinks.
-    pub(crate) fn reload(&mut self, route: &RouteSpec) {
+    pub fn reload(&mut self, route: &RouteSpec) {
         let sources = BTreeMap::from([(name("source"), self.source.clone() as Arc<dyn Source>)]);
         let sinks = (route.bindings.iter().zip(&self.sinks))
             .map(|(binding, sink)| (binding.sink.clone(), sink.clone() as Arc<dyn Sink>));
@@ -249,85 +281,100 @@ impl Fixture {
         self.runtime.change(routes, &sources, sinks).unwrap();
     }
 
-    pub(crate) fn sink(&self) -> &TestSink {
+    /// The sink of the first binding.
+    pub fn sink(&self) -> &TestSink {
         &self.sinks[0]
     }
 
-    pub(crate) fn binding(&self, n: usize) -> BindingStatus {
+    /// The status of a binding.
+    pub fn binding(&self, n: usize) -> BindingStatus {
         self.runtime.overview().status().bindings[n].clone()
     }
 
     /// Why the first message of a queue is not sent.
-    pub(crate) fn blocked(&self) -> Option<bridge_runtime::Condition> {
+    pub fn blocked(&self) -> Option<bridge_runtime::Condition> {
         let mut conditions = self.runtime.overview().status().conditions.into_iter();
         conditions.find(|one| one.kind == bridge_runtime::ConditionType::QueueBlocked)
     }
 
-    pub(crate) fn depth(&self, n: usize) -> u64 {
+    /// How many messages are in the queue of a binding.
+    pub fn depth(&self, n: usize) -> u64 {
         self.binding(n).usage.queue.entries
     }
 
     /// How many queued messages, deferred messages and dead letters a binding has.
-    pub(crate) fn waiting(&self, n: usize) -> (u64, u64, u64) {
+    pub fn waiting(&self, n: usize) -> (u64, u64, u64) {
         let usage = self.binding(n).usage;
         let (queue, deferred) = (usage.queue.entries, usage.deferred.entries);
         (queue, deferred, usage.dead_letters.entries)
     }
 
     /// Waits until the binding has these numbers. On a timeout, it shows the current ones.
-    pub(crate) async fn waits(&self, n: usize, expected: (u64, u64, u64)) {
-        let deadline = tokio::time::Instant::now() + TIMEOUT;
-        while self.waiting(n) != expected {
-            assert!(
-                tokio::time::Instant::now() < deadline,
-                "waited in vain for {expected:?}: {:?}",
-                self.binding(n)
-            );
-            tokio::time::sleep(Duration::from_millis(2)).await;
-        }
+    pub fn waits(&self, n: usize, expected: (u64, u64, u64)) -> LocalBoxFuture<'_, ()> {
+        Box::pin(async move {
+            let deadline = tokio::time::Instant::now() + TIMEOUT;
+            while self.waiting(n) != expected {
+                assert!(
+                    tokio::time::Instant::now() < deadline,
+                    "waited in vain for {expected:?}: {:?}",
+                    self.binding(n)
+                );
+                tokio::time::sleep(Duration::from_millis(2)).await;
+            }
+        })
     }
 
     /// All entries in one view of a binding.
-    pub(crate) async fn view(&self, n: usize, view: View) -> Vec<StoredEntry> {
-        let limit = ReadLimit {
-            entries: usize::MAX,
-            bytes: u64::MAX,
-        };
-        let key = queue_key(&format!("b{n}"));
-        self.store.read(&key, view, None, limit).await.unwrap()
+    pub fn view(&self, n: usize, view: View) -> LocalBoxFuture<'_, Vec<StoredEntry>> {
+        Box::pin(async move {
+            let limit = ReadLimit {
+                entries: usize::MAX,
+                bytes: u64::MAX,
+            };
+            let key = queue_key(&format!("b{n}"));
+            self.store.read(&key, view, None, limit).await.unwrap()
+        })
     }
 
-    pub(crate) async fn is_in(&self, n: usize, state: &str) {
-        let deadline = tokio::time::Instant::now() + TIMEOUT;
-        while self.binding(n).state != state {
-            assert!(
-                tokio::time::Instant::now() < deadline,
-                "waited in vain for {state}: {:?}",
-                self.binding(n)
-            );
-            tokio::time::sleep(Duration::from_millis(2)).await;
-        }
+    /// Waits until a binding is in this state.
+    pub fn is_in<'a>(&'a self, n: usize, state: &'a str) -> LocalBoxFuture<'a, ()> {
+        Box::pin(async move {
+            let deadline = tokio::time::Instant::now() + TIMEOUT;
+            while self.binding(n).state != state {
+                assert!(
+                    tokio::time::Instant::now() < deadline,
+                    "waited in vain for {state}: {:?}",
+                    self.binding(n)
+                );
+                tokio::time::sleep(Duration::from_millis(2)).await;
+            }
+        })
     }
 
     /// Connects every sink and waits until every binding is live.
-    pub(crate) async fn go_live(&self) {
-        for sink in &self.sinks {
-            sink.connect();
-        }
-        for n in 0..self.sinks.len() {
-            self.is_in(n, "live").await;
-        }
+    pub fn go_live(&self) -> LocalBoxFuture<'_, ()> {
+        Box::pin(async move {
+            for sink in &self.sinks {
+                sink.connect();
+            }
+            for n in 0..self.sinks.len() {
+                self.is_in(n, "live").await;
+            }
+        })
     }
 
-    pub(crate) async fn acknowledges(&self, count: usize) {
-        wait_until("acknowledgements", || {
-            self.source.acknowledged().len() >= count
+    /// Waits until at least `count` messages are acknowledged to the source.
+    pub fn acknowledges(&self, count: usize) -> LocalBoxFuture<'_, ()> {
+        Box::pin(async move {
+            wait_until("acknowledgements", || {
+                self.source.acknowledged().len() >= count
+            })
+            .await;
         })
-        .await;
     }
 
     /// The value of a metric of one binding, if necessary with one more label.
-    pub(crate) fn metric(&self, metric: &str, binding: usize, label: Option<(&str, &str)>) -> u64 {
+    pub fn metric(&self, metric: &str, binding: usize, label: Option<(&str, &str)>) -> u64 {
         self.runtime.overview().refresh_metrics(&|_| false);
         let families = self.registry.gather();
         let Some(family) = families
@@ -357,36 +404,39 @@ impl Fixture {
 
     /// I24: every message of the binding is in exactly one place, and the trail says the same.
     /// Messages may still be on their way, so this retries until all numbers agree.
-    pub(crate) async fn ledger_balances(&self, binding: usize) {
-        let deadline = tokio::time::Instant::now() + TIMEOUT;
-        let of = |metric| self.metric(metric, binding, None);
-        loop {
-            let status = self.binding(binding);
-            let usage = status.usage;
-            let came = of("received_total")
-                + of("carried_over")
-                + of("injected_total")
-                + of("dead_letters_imported_total");
-            let went = of("delivered_total")
-                + of("dropped_total")
-                + of("left_at_source_total")
-                + of("dead_letters_deleted_total");
-            let waiting = usage.queue.entries + usage.deferred.entries + usage.dead_letters.entries;
-            let balances = status.open == 0 && came == went + waiting;
-            let difference = if balances {
-                self.trail_difference(binding).await
-            } else {
-                Some(format!("{came} came, {went} went, {status:?}"))
-            };
-            let Some(difference) = difference else {
-                return;
-            };
-            assert!(
-                tokio::time::Instant::now() < deadline,
-                "the ledger of binding {binding} does not balance: {difference}"
-            );
-            tokio::time::sleep(Duration::from_millis(2)).await;
-        }
+    pub fn ledger_balances(&self, binding: usize) -> LocalBoxFuture<'_, ()> {
+        Box::pin(async move {
+            let deadline = tokio::time::Instant::now() + TIMEOUT;
+            let of = |metric| self.metric(metric, binding, None);
+            loop {
+                let status = self.binding(binding);
+                let usage = status.usage;
+                let came = of("received_total")
+                    + of("carried_over")
+                    + of("injected_total")
+                    + of("dead_letters_imported_total");
+                let went = of("delivered_total")
+                    + of("dropped_total")
+                    + of("left_at_source_total")
+                    + of("dead_letters_deleted_total");
+                let waiting =
+                    usage.queue.entries + usage.deferred.entries + usage.dead_letters.entries;
+                let balances = status.open == 0 && came == went + waiting;
+                let difference = if balances {
+                    self.trail_difference(binding).await
+                } else {
+                    Some(format!("{came} came, {went} went, {status:?}"))
+                };
+                let Some(difference) = difference else {
+                    return;
+                };
+                assert!(
+                    tokio::time::Instant::now() < deadline,
+                    "the ledger of binding {binding} does not balance: {difference}"
+                );
+                tokio::time::sleep(Duration::from_millis(2)).await;
+            }
+        })
     }
 
     /// Describes an outcome for which the trail and the counters disagree, if there is one.
@@ -418,10 +468,20 @@ impl Fixture {
     }
 
     /// Stops the runtime and returns the data for another run.
-    pub(crate) async fn stop(mut self) -> (Arc<TestSource>, Disk, u64) {
-        let stopped = self.runtime.shutdown(DRAIN).await.unwrap();
-        drop((self.store, self.controller));
-        self.data.closed().await;
-        (self.source, self.data, stopped.unsettled)
+    pub fn stop(self) -> LocalBoxFuture<'static, (Arc<TestSource>, Disk, u64)> {
+        self.stop_and_drop(Box::new(()))
+    }
+
+    /// Like [`Self::stop`]. `user` keeps the store open, and is dropped when the runtime has stopped.
+    pub fn stop_and_drop(
+        mut self,
+        user: Box<dyn Any>,
+    ) -> LocalBoxFuture<'static, (Arc<TestSource>, Disk, u64)> {
+        Box::pin(async move {
+            let stopped = self.runtime.shutdown(DRAIN).await.unwrap();
+            drop((self.store, user));
+            self.data.closed().await;
+            (self.source, self.data, stopped.unsettled)
+        })
     }
 }

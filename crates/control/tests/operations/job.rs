@@ -11,17 +11,18 @@ use bridge_control::{
 };
 use bridge_core::{ManualClock, Seq, StoreError, Timestamp};
 use bridge_runtime::{DeliveryMode, OnFull};
+use bridge_runtime_fixture::{NOT_WAITED, Setup, SinkReply, key, wait_until};
 use tokio::time::Instant;
 
-use crate::fixture::{Fixture, NOT_WAITED, Setup, SinkReply, key, wait_until};
+use crate::controlled::{Controlled, StartControlled as _};
 
 /// A binding that has refused `count` messages, and whose destination now accepts everything.
-pub(crate) async fn refused(count: usize) -> Fixture {
+pub(crate) async fn refused(count: usize) -> Controlled {
     refused_by(Setup::new(DeliveryMode::StoreAndForward), count).await
 }
 
-async fn refused_by(setup: Setup, count: usize) -> Fixture {
-    let fixture = setup.start();
+async fn refused_by(setup: Setup, count: usize) -> Controlled {
+    let fixture = setup.start_controlled();
     fixture.sink().policy(|_| SinkReply::Refuse(0x99));
     // They are refused from the queue, so they keep the numbers of their arrival.
     fixture.source.arrive_many(count, "t");
@@ -32,7 +33,7 @@ async fn refused_by(setup: Setup, count: usize) -> Fixture {
     fixture
 }
 
-pub(crate) async fn ended(fixture: &Fixture, job: &JobStatus) -> JobStatus {
+pub(crate) async fn ended(fixture: &Controlled, job: &JobStatus) -> JobStatus {
     let control = fixture.control();
     let now = || control.job(job.id).unwrap().unwrap();
     wait_until("the job's end", || now().state != JobState::Running).await;
@@ -76,7 +77,7 @@ async fn i21_a_job_redrives_each_entry_once_even_if_it_is_refused_again() {
 
 /// Two bindings whose queues have room for ten messages, with 50 dead letters each. The second
 /// destination accepts everything now; the first one has no connection any more.
-async fn one_of_two_is_cut(clock: Option<&Arc<ManualClock>>) -> Fixture {
+async fn one_of_two_is_cut(clock: Option<&Arc<ManualClock>>) -> Controlled {
     let setup = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
         .queue(10, OnFull::DropNewest);
@@ -84,7 +85,7 @@ async fn one_of_two_is_cut(clock: Option<&Arc<ManualClock>>) -> Fixture {
         Some(clock) => setup.clock(clock),
         None => setup,
     };
-    let fixture = setup.start();
+    let fixture = setup.start_controlled();
     for sink in &fixture.sinks {
         sink.policy(|_| SinkReply::Refuse(0x99));
     }
@@ -104,18 +105,18 @@ async fn one_of_two_is_cut(clock: Option<&Arc<ManualClock>>) -> Fixture {
     fixture
 }
 
-fn begin(fixture: &Fixture, kind: JobKind) -> JobStatus {
+fn begin(fixture: &Controlled, kind: JobKind) -> JobStatus {
     let control = fixture.control();
     let job = control.start_job(kind, DeadLetterFilter::default());
     job.unwrap()
 }
 
-fn now(fixture: &Fixture, job: &JobStatus) -> JobStatus {
+fn now(fixture: &Controlled, job: &JobStatus) -> JobStatus {
     fixture.control().job(job.id).unwrap().unwrap()
 }
 
 /// Waits until the job is held up at exactly these bindings, for these reasons.
-async fn is_held_up(fixture: &Fixture, job: &JobStatus, expected: &[(&str, &str)]) {
+async fn is_held_up(fixture: &Controlled, job: &JobStatus, expected: &[(&str, &str)]) {
     let expected: BTreeMap<_, _> = expected.iter().map(|(name, by)| (key(name), *by)).collect();
     wait_until("what holds it up", || {
         let held = now(fixture, job).held_up.into_iter();

@@ -8,9 +8,10 @@ use bridge_control::{
 };
 use bridge_core::Message;
 use bridge_runtime::DeliveryMode;
+use bridge_runtime_fixture::{Fixture, NOT_WAITED, Setup, key, name, wait_until};
 use tokio::time::Instant;
 
-use crate::fixture::{Fixture, NOT_WAITED, Setup, key, name, wait_until};
+use crate::controlled::StartControlled as _;
 use crate::job::{ended, refused};
 
 /// The readable entries of an export, ready to be imported.
@@ -120,13 +121,13 @@ async fn an_import_that_a_stop_ends_says_of_each_line_whether_it_was_kept() {
     let importing = tokio::spawn(control.importer().unwrap().import(imports));
     let store = fixture.store.clone();
     wait_until("a put", || store.puts() > before).await;
-    let Fixture { runtime, data, .. } = fixture;
+    let Fixture { runtime, data, .. } = fixture.inner;
     let stop = tokio::spawn(runtime.shutdown(Duration::from_secs(20)));
     wait_until("it stops", || control.jobs() == Err(ControlError::Stopping)).await;
     store.answer(true);
     let outcomes = importing.await.unwrap().unwrap();
     stop.await.unwrap().unwrap();
-    drop((store, fixture.store));
+    drop((store, fixture.inner.store));
     let kept = |o: &&EntryOutcome| matches!(o, EntryOutcome::Imported(_));
     let kept = outcomes.iter().filter(kept).count();
     assert_eq!(
@@ -138,7 +139,9 @@ async fn an_import_that_a_stop_ends_says_of_each_line_whether_it_was_kept() {
         "after the first that was not kept none was"
     );
     assert!(kept > 0 && kept < 400, "{kept}");
-    let fixture = Setup::new(DeliveryMode::StoreAndForward).data(data).start();
+    let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .data(data)
+        .start_controlled();
     assert_eq!(fixture.waiting(0), (0, 0, 400 + kept as u64));
 }
 
@@ -162,7 +165,7 @@ async fn a_stop_waits_for_calls_no_longer_than_for_messages() {
     let puts = || store.puts();
     wait_until("both puts", || puts() == before + 2).await;
     let began = Instant::now();
-    let stop = tokio::spawn(fixture.runtime.shutdown(DRAIN));
+    let stop = tokio::spawn(fixture.inner.runtime.shutdown(DRAIN));
     assert_eq!(importing.await.unwrap(), Ok(vec![EntryOutcome::Unanswered]));
     assert!(!injecting.await.unwrap().unwrap().stored);
     store.answer(true);
@@ -194,7 +197,7 @@ async fn i23_a_call_that_the_disk_has_not_answered_at_a_stop_is_reported_as_unan
     };
     let store = fixture.store.clone();
     wait_until("both moves", || store.moves() == before + 2).await;
-    let stop = tokio::spawn(fixture.runtime.shutdown(Duration::from_secs(1)));
+    let stop = tokio::spawn(fixture.inner.runtime.shutdown(Duration::from_secs(1)));
     let redriven = redriving.await.unwrap().unwrap();
     let deleted = deleting.await.unwrap().unwrap();
     assert_eq!(redriven[0].outcome, EntryOutcome::Unanswered);

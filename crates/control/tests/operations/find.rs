@@ -11,10 +11,11 @@ use bridge_control::{
 use bridge_core::{Template, TopicFilter, TopicSearch};
 use bridge_runtime::{DeliveryMode, OfflineRuntime, OnFull};
 
+use bridge_runtime_fixture::{Setup, SinkReply, key, wait_until};
 use bridge_testkit::TokioClock;
 use tokio::time::{sleep, timeout};
 
-use crate::fixture::{Fixture, Setup, SinkReply, key, wait_until};
+use crate::controlled::{Controlled, StartControlled as _};
 
 /// How long to wait for an expected event.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -27,7 +28,7 @@ fn of(topic: &str) -> MessageFilter {
 }
 
 /// All pages of a search in one page.
-async fn found(fixture: &Fixture, filter: &MessageFilter) -> FoundPage {
+async fn found(fixture: &Controlled, filter: &MessageFilter) -> FoundPage {
     let control = fixture.control();
     let mut all = control.find(filter, 100, None).await.unwrap();
     while let Some(next) = all.next {
@@ -39,7 +40,7 @@ async fn found(fixture: &Fixture, filter: &MessageFilter) -> FoundPage {
 }
 
 /// The first message of a topic in the store. The store counts a message before it can be read.
-async fn entry_of(fixture: &Fixture, topic: &str) -> EntryId {
+async fn entry_of(fixture: &Controlled, topic: &str) -> EntryId {
     let entry = async {
         loop {
             let page = found(fixture, &of(topic)).await;
@@ -54,7 +55,7 @@ async fn entry_of(fixture: &Fixture, topic: &str) -> EntryId {
 }
 
 /// Where the messages of a topic are, in words and without times.
-async fn places(fixture: &Fixture, topic: &str) -> Vec<String> {
+async fn places(fixture: &Controlled, topic: &str) -> Vec<String> {
     let page = found(fixture, &of(topic)).await;
     let words = |text: String| {
         let words = text.split(' ');
@@ -67,7 +68,7 @@ async fn places(fixture: &Fixture, topic: &str) -> Vec<String> {
 
 #[tokio::test(start_paused = true)]
 async fn i30_each_message_is_found_where_it_is() {
-    let fixture = Setup::new(MODE).start();
+    let fixture = Setup::new(MODE).start_controlled();
     fixture
         .sink()
         .policy(|message| match message.topic.as_str() {
@@ -133,7 +134,7 @@ async fn i30_each_message_is_found_where_it_is() {
 
 #[tokio::test(start_paused = true)]
 async fn i30_a_search_goes_on_where_it_ended_and_shows_each_message_once() {
-    let fixture = Setup::new(MODE).bindings(2).start();
+    let fixture = Setup::new(MODE).bindings(2).start_controlled();
     fixture.go_live().await;
     fixture.source.arrive_many(500, "t");
     fixture.acknowledges(500).await;
@@ -168,7 +169,7 @@ async fn i30_a_search_goes_on_where_it_ended_and_shows_each_message_once() {
 
 #[tokio::test(start_paused = true)]
 async fn i30_many_dead_letters_do_not_hide_a_delivered_message() {
-    let fixture = Setup::new(MODE).stopped_clock().start();
+    let fixture = Setup::new(MODE).stopped_clock().start_controlled();
     fixture.go_live().await;
     fixture.source.arrive("t");
     fixture.acknowledges(1).await;
@@ -187,7 +188,7 @@ async fn i30_many_dead_letters_do_not_hide_a_delivered_message() {
 async fn i30_a_dead_letter_is_found_by_its_topic_at_the_destination_without_the_configuration() {
     let template = Template::parse_topic("plants/{topic}").unwrap();
     let setup = Setup::new(MODE).adjust(move |spec| spec.topic = template.clone());
-    let fixture = setup.start();
+    let fixture = setup.start_controlled();
     fixture.sink().policy(|_| SinkReply::Refuse(0x99));
     fixture.go_live().await;
     fixture.source.arrive("t");
@@ -210,7 +211,7 @@ async fn i30_a_dead_letter_is_found_by_its_topic_at_the_destination_without_the_
 
 #[tokio::test(start_paused = true)]
 async fn i30_a_message_that_moves_on_during_a_search_is_not_left_out() {
-    let fixture = Setup::new(MODE).start();
+    let fixture = Setup::new(MODE).start_controlled();
     fixture.source.arrive_many(1_000, "t");
     fixture.acknowledges(1_000).await;
     let control = fixture.control();
@@ -229,7 +230,7 @@ async fn i30_a_message_that_moves_on_during_a_search_is_not_left_out() {
 
 #[tokio::test(start_paused = true)]
 async fn i30_an_id_finds_the_message_through_all_its_redrives() {
-    let fixture = Setup::new(MODE).start();
+    let fixture = Setup::new(MODE).start_controlled();
     fixture.sink().policy(|_| SinkReply::Refuse(0x99));
     fixture.go_live().await;
     fixture.source.arrive("t");
@@ -267,7 +268,7 @@ async fn i30_an_id_finds_the_message_through_all_its_redrives() {
 async fn i30_a_search_with_page_size_one_finds_all_messages() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .queue(1, OnFull::Backpressure)
-        .start();
+        .start_controlled();
     fixture.go_live().await;
     fixture.source.arrive("t");
     fixture.acknowledges(1).await;
@@ -299,7 +300,7 @@ async fn messages_that_are_held_in_memory_are_found_page_by_page() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .queue(1, OnFull::Backpressure)
         .bindings(2)
-        .start();
+        .start_controlled();
     fixture.source.arrive_many(60, "t");
     let control = fixture.control();
     let expected = async {
@@ -331,7 +332,7 @@ async fn messages_that_are_held_in_memory_are_found_page_by_page() {
 
 #[tokio::test(start_paused = true)]
 async fn every_caller_that_gives_up_a_message_gets_the_outcome() {
-    let fixture = Setup::new(MODE).start();
+    let fixture = Setup::new(MODE).start_controlled();
     fixture.source.arrive_many(20, "t");
     fixture.acknowledges(20).await;
     let control = fixture.control();
@@ -348,7 +349,7 @@ async fn every_caller_that_gives_up_a_message_gets_the_outcome() {
 
 #[tokio::test(start_paused = true)]
 async fn an_operator_gives_up_a_message_that_waits_anywhere_in_the_queue() {
-    let fixture = Setup::new(MODE).start();
+    let fixture = Setup::new(MODE).start_controlled();
     fixture.source.arrive_many(5_000, "t");
     fixture.source.arrive("poison");
     fixture.source.arrive_many(10, "t");
@@ -373,7 +374,7 @@ async fn an_operator_gives_up_a_message_that_waits_anywhere_in_the_queue() {
 
 #[tokio::test(start_paused = true)]
 async fn a_message_that_is_being_sent_is_not_given_up() {
-    let fixture = Setup::new(MODE).start();
+    let fixture = Setup::new(MODE).start_controlled();
     fixture.source.arrive("t");
     fixture.acknowledges(1).await;
     fixture.sink().policy(|_| SinkReply::Hold);
@@ -389,7 +390,7 @@ async fn a_message_that_is_being_sent_is_not_given_up() {
 
 #[tokio::test(start_paused = true)]
 async fn a_deferred_message_is_tried_now_or_given_up() {
-    let fixture = Setup::new(MODE).start();
+    let fixture = Setup::new(MODE).start_controlled();
     fixture.source.arrive_many(3, "denied");
     fixture.acknowledges(3).await;
     fixture.sink().policy(|_| SinkReply::Refuse(0x87));
@@ -421,7 +422,7 @@ async fn a_deferred_message_is_tried_now_or_given_up() {
 
 #[tokio::test(start_paused = true)]
 async fn i30_a_stored_message_that_waits_for_its_answer_is_shown_as_being_sent() {
-    let fixture = Setup::new(MODE).start();
+    let fixture = Setup::new(MODE).start_controlled();
     fixture.go_live().await;
     fixture.sink().policy(|_| SinkReply::Hold);
     fixture.source.arrive_many(50, "sent");
