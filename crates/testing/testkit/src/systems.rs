@@ -23,7 +23,7 @@ pub use self::clients::PythonClient;
 pub use self::http::{HttpApp, Nginx};
 pub use self::influxdb::InfluxDb;
 pub use self::jetstream::JetStream;
-pub use self::kafka::Tansu;
+pub use self::kafka::KafkaServer;
 pub use self::postgres::PostgresTable;
 pub use self::redis::{RedisSentinel, RedisServer};
 pub use self::s3::SeaweedFs;

@@ -7,6 +7,8 @@ pub mod destination;
 pub mod round_trip;
 pub mod source;
 
+use std::pin::Pin;
+
 use serde_json::Value;
 
 use crate::systems::ServerMessage;
@@ -15,6 +17,10 @@ use crate::{
     BindingLedger, BridgeProcess, Installation, Mosquitto, PortLease, RawClient, RawPublish, http,
     wait_for,
 };
+
+/// A future that is compiled once. That of an `async fn` is compiled in each test program, and that of a generic
+/// one for each call.
+pub type BoxedFuture<'a, T> = Pin<Box<dyn Future<Output = T> + 'a>>;
 
 const TOKEN: &str = "conformance-0123456789";
 /// After how many bytes a connection is cut: inside lengths, headers, payloads and answers.
@@ -27,7 +33,7 @@ const CUTS: [usize; 12] = [0, 1, 3, 17, 60, 131, 190, 223, 301, 420, 777, 1_500]
 /// One with `round_trip` adds the test for a system from which the bridge can read what it has sent.
 ///
 /// An attribute before the system goes to the tests with faults, for example `#[ignore]` for a server
-/// that is slow to start.
+/// that is slow to start. A second attribute goes to the tests without faults.
 #[macro_export]
 macro_rules! transport_conformance {
     (@tests #[$attribute:meta] $system:ty, $program:expr, $side:ident: $($test:ident)*) => {$(
@@ -38,8 +44,14 @@ macro_rules! transport_conformance {
         }
     )*};
     (#[$faults:meta] $system:ty, $program:expr) => {
-        $crate::transport_conformance!(#[$faults] $system, $program, destination);
-        $crate::transport_conformance!(@tests #[cfg(test)] $system, $program, source:
+        $crate::transport_conformance!(#[$faults] #[cfg(test)] $system, $program);
+    };
+    (#[$faults:meta] $system:ty, $program:expr, destination) => {
+        $crate::transport_conformance!(#[$faults] #[cfg(test)] $system, $program, destination);
+    };
+    (#[$faults:meta] #[$others:meta] $system:ty, $program:expr) => {
+        $crate::transport_conformance!(#[$faults] #[$others] $system, $program, destination);
+        $crate::transport_conformance!(@tests #[$others] $system, $program, source:
             i08_messages_are_received_in_order_and_once_across_a_stop
         );
         $crate::transport_conformance!(@tests #[$faults] $system, $program, source:
@@ -51,8 +63,8 @@ macro_rules! transport_conformance {
             i37_everything_arrives_between_two_cuts_of_a_flapping_line
         );
     };
-    (#[$faults:meta] $system:ty, $program:expr, destination) => {
-        $crate::transport_conformance!(@tests #[cfg(test)] $system, $program, destination:
+    (#[$faults:meta] #[$others:meta] $system:ty, $program:expr, destination) => {
+        $crate::transport_conformance!(@tests #[$others] $system, $program, destination:
             i08_messages_are_sent_in_order_with_their_headers
             i02_a_refused_message_of_a_batch_costs_one_message
         );
@@ -150,11 +162,17 @@ impl ConformanceSetup {
     }
 
     /// Publishes messages to the broker.
-    pub async fn publish(&self, messages: impl IntoIterator<Item = RawPublish>) {
-        let mut client = RawClient::connect(self.broker.port(), "publisher")
-            .await
-            .unwrap();
-        client.publish_all(messages, 20).await.expect_all_accepted();
+    pub fn publish(&self, messages: impl IntoIterator<Item = RawPublish>) -> BoxedFuture<'_, ()> {
+        self.publish_all(messages.into_iter().collect())
+    }
+
+    fn publish_all(&self, messages: Vec<RawPublish>) -> BoxedFuture<'_, ()> {
+        Box::pin(async move {
+            let mut client = RawClient::connect(self.broker.port(), "publisher")
+                .await
+                .unwrap();
+            client.publish_all(messages, 20).await.expect_all_accepted();
+        })
     }
 
     /// A client that receives all messages of the broker.
@@ -220,15 +238,24 @@ impl ConformanceSetup {
     }
 
     /// Waits until the ledger balances (I24) and meets a condition.
-    pub async fn until(&self, condition: impl Fn(&BindingLedger) -> bool) -> BindingLedger {
-        BindingLedger::until(
+    pub fn until<'a>(
+        &'a self,
+        condition: impl Fn(&BindingLedger) -> bool + 'a,
+    ) -> BoxedFuture<'a, BindingLedger> {
+        self.until_boxed(Box::new(condition))
+    }
+
+    fn until_boxed<'a>(
+        &'a self,
+        condition: Box<dyn Fn(&BindingLedger) -> bool + 'a>,
+    ) -> BoxedFuture<'a, BindingLedger> {
+        Box::pin(BindingLedger::until(
             &self.bridge,
             ("route", "out"),
             "the condition of the test",
             TIMEOUT,
             condition,
-        )
-        .await
+        ))
     }
 
     /// Kills the bridge, and starts it again.

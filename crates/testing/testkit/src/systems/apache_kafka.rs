@@ -4,13 +4,16 @@ use std::fs;
 use std::path::Path;
 use std::process::Stdio;
 
-use bridge_test_programs::{apache_kafka_folder, kafka_folder};
+use bridge_test_programs::{apache_kafka_folder, clients_folder};
+use serde_json::Value;
 use tempfile::TempDir;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpStream;
 use tokio::process::{Child, Command};
 
-use super::{ServerMessage, kafka};
+use super::{ServerMessage, TIMEOUT};
 use crate::program::{Server, run_client};
-use crate::{PortLease, Proxy};
+use crate::{PortLease, Proxy, wait_for};
 
 /// The jars of the broker, and two libraries that it needs, below the folder of Presto.
 const CLASS_PATH: [&str; 3] = [
@@ -24,7 +27,7 @@ const CLASS_PATH: [&str; 3] = [
 #[derive(Debug)]
 pub struct ApacheKafka {
     brokers: Vec<KafkaBroker>,
-    _zookeeper: (Server, PortLease),
+    zookeeper: (Server, PortLease),
     folder: TempDir,
 }
 
@@ -57,7 +60,7 @@ impl ApacheKafka {
         let (folder, zookeeper_port) = (TempDir::new().unwrap(), PortLease::take());
         let (path, port) = (folder.path(), zookeeper_port.port());
         let settings = format!(
-            "clientPort={port}\nclientPortAddress=127.0.0.1\ndataDir={}\ntickTime=1000\nforceSync=no\n",
+            "clientPort={port}\nclientPortAddress=127.0.0.1\ndataDir={}\ntickTime=1000\nforceSync=no\n4lw.commands.whitelist=dump\n",
             path.join("zookeeper").display()
         );
         let main = "org.apache.zookeeper.server.ZooKeeperServerMain";
@@ -70,7 +73,7 @@ impl ApacheKafka {
         }
         Self {
             brokers,
-            _zookeeper: (zookeeper, zookeeper_port),
+            zookeeper: (zookeeper, zookeeper_port),
             folder,
         }
     }
@@ -88,14 +91,20 @@ impl ApacheKafka {
         format!("url: 'kafka://127.0.0.1:{port}', username: bridge, password: its-password")
     }
 
-    /// Runs an action of `apache_kafka.py`, whose first line lists them, and returns its output.
+    /// Runs an action of `kafka.py`, whose first lines list them, and returns its output.
     pub async fn client(&self, action: &str, input: &str) -> String {
-        let mut python = Command::new(kafka_folder().join("bin/python"));
-        python.args(["-c", include_str!("apache_kafka.py"), &self.addresses()]);
-        run_client(python.args(action.split(' ')), input.as_bytes()).await
+        run_client(&mut self.python(action), input.as_bytes()).await
     }
 
-    fn addresses(&self) -> String {
+    fn python(&self, action: &str) -> Command {
+        let mut python = Command::new(clients_folder().join("bin/python"));
+        python.args(["-c", include_str!("kafka.py"), &self.addresses()]);
+        python.args(action.split(' '));
+        python
+    }
+
+    /// The host and the port of each broker, separated by commas.
+    pub fn addresses(&self) -> String {
         let address = |broker: &KafkaBroker| format!("127.0.0.1:{}", broker.anonymous.port());
         let addresses: Vec<_> = self.brokers.iter().map(address).collect();
         addresses.join(",")
@@ -104,7 +113,7 @@ impl ApacheKafka {
     /// Starts a client that sends each line of its input once. It answers each one with the byte
     /// `y` if the broker has acknowledged it, and otherwise with `n`.
     pub fn producer(&self, topic: &str) -> Child {
-        let mut python = kafka::python(&self.addresses(), &format!("{topic} write-each"));
+        let mut python = self.python(&format!("write-each {topic}"));
         python.stdin(Stdio::piped()).stdout(Stdio::piped());
         let started = python.kill_on_drop(true).spawn();
         started.expect("the client starts")
@@ -112,7 +121,15 @@ impl ApacheKafka {
 
     /// The records of a topic that have headers.
     pub async fn arrivals_at(&self, topic: &str) -> Vec<ServerMessage> {
-        kafka::arrivals(&self.addresses(), topic).await
+        let arrival = |line| {
+            let mut record: Value = serde_json::from_str(line).unwrap();
+            ServerMessage {
+                payload: record["payload"].as_str().unwrap().to_owned(),
+                headers: serde_json::from_value(record["headers"].take()).unwrap(),
+            }
+        };
+        let output = self.client(&format!("show {topic}"), "").await;
+        output.lines().map(arrival).collect()
     }
 
     /// Halts a broker (SIGSTOP), or resumes it.
@@ -131,8 +148,17 @@ impl ApacheKafka {
         self.brokers[id].server.kill().await;
     }
 
-    /// Starts a broker again. `ZooKeeper` must have noticed its end, for example by electing another leader.
+    /// Starts a broker again, as soon as `ZooKeeper` has noticed its end. Before that, the broker would exit.
     pub async fn restart(&mut self, id: usize) {
+        let (port, node) = (self.zookeeper.1.port(), format!("/brokers/ids/{id}\n"));
+        wait_for("ZooKeeper forgets the broker", TIMEOUT, async || {
+            let mut stream = TcpStream::connect(("127.0.0.1", port)).await.ok()?;
+            stream.write_all(b"dump").await.ok()?;
+            let mut nodes = String::new();
+            stream.read_to_string(&mut nodes).await.ok()?;
+            (nodes.contains("ephemeral nodes") && !nodes.contains(&node)).then_some(())
+        })
+        .await;
         let (broker, log) = (
             &mut self.brokers[id],
             self.folder.path().join(format!("{id}.log")),

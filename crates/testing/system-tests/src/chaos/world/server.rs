@@ -276,7 +276,6 @@ impl ServerProgram {
                 (server.port(), Self::SeaweedFs(Box::new(server)))
             }
             Profile::Kafka => {
-                // Tansu would start sooner, but its consumer groups get stuck after a lost connection.
                 let (kafka, line) = ApacheKafka::behind_proxy().await;
                 kafka.client("create readings 1", "").await;
                 kafka.client("create commands 1", "").await;

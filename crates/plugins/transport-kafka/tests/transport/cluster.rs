@@ -1,10 +1,4 @@
-//! What one Tansu cannot show: error codes on demand, and the offsets of a group. These tests use the
-//! cluster that librdkafka has for its own tests.
-#![allow(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    reason = "a failed unwrap or index fails the test"
-)]
+//! The transport without the executable: error codes on demand, and the offsets of a group.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,27 +14,14 @@ use bridge_transport_kit::{
     Transport as _,
 };
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
-use rdkafka::mocking::MockCluster;
-use rdkafka::producer::DefaultProducerContext;
 use rdkafka::types::{RDKafkaApiKey, RDKafkaRespErr as Error};
 use rdkafka::{ClientConfig, Message as _, Offset, TopicPartitionList};
 
-fn cluster() -> (
-    MockCluster<'static, DefaultProducerContext>,
-    Arc<SessionSettings<KafkaOptions>>,
-) {
-    // The transport does this before its first client. Here the cluster is the first user of OpenSSL,
-    // which would then free its memory at the exit, under the threads of clients that still close.
-    openssl_sys::init();
-    let cluster = MockCluster::new(3).unwrap();
+use crate::mock;
+
+fn cluster() -> (mock::Cluster, Arc<SessionSettings<KafkaOptions>>) {
+    let (cluster, port) = mock::start(3);
     cluster.create_topic("t", 1, 3).unwrap();
-    let port = cluster
-        .bootstrap_servers()
-        .rsplit(':')
-        .next()
-        .unwrap()
-        .parse()
-        .unwrap();
     let address = Address {
         host: "127.0.0.1".to_owned(),
         port,
@@ -138,6 +119,26 @@ async fn i35_a_topic_that_takes_no_record_makes_no_dead_letter() {
         "{answer:?}"
     );
     assert_eq!(send(&sink, "t").await, Answer::Accepted);
+}
+
+#[tokio::test]
+async fn i02_a_refusal_is_a_verdict_only_for_a_record_that_was_sent_alone() {
+    let (cluster, settings) = cluster();
+    let sink = BatchSink::start(&Kafka, settings, Arc::new(SystemClock::new()), None);
+    let invalid = Error::RD_KAFKA_RESP_ERR_INVALID_RECORD;
+    // The shared producer gets the first refusal, and an isolated one the second.
+    cluster.request_errors(RDKafkaApiKey::Produce, &[invalid; 2]);
+    let answer = send(&sink, "t").await;
+    assert!(
+        matches!(&answer, Answer::Refused(Refusal::Rejected, why) if why.contains("InvalidRecord")),
+        "{answer:?}"
+    );
+    cluster.request_errors(RDKafkaApiKey::Produce, &[invalid]);
+    assert_eq!(
+        send_many(&sink, "t", 0..10).await,
+        vec![Answer::Accepted; 10]
+    );
+    assert_eq!(sink.stats().connects, 1, "I01");
 }
 
 #[tokio::test]
