@@ -5,8 +5,9 @@ mod compose;
 mod helm;
 mod image;
 mod kubernetes;
-mod schema;
-mod yaml;
+#[cfg(feature = "json-schema")]
+pub(crate) mod schema;
+pub(crate) mod yaml;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -6,6 +6,14 @@
     clippy::indexing_slicing,
     reason = "a failed unwrap or index fails the test"
 )]
+#![cfg_attr(
+    not(feature = "full"),
+    allow(
+        dead_code,
+        unused_imports,
+        reason = "some helpers serve only tests that need a feature"
+    )
+)]
 
 mod admin;
 mod bad_configs;
@@ -15,15 +23,16 @@ mod deployment;
 mod docs;
 mod import;
 mod offline;
-mod step_cases;
 mod steps;
+#[cfg(all(feature = "full", feature = "kafka"))]
+mod transports;
 
 use std::fmt::Write as _;
 use std::path::Path;
 use std::process::{Command, Output};
 
 const TWO_ROUTES: &str = r#"bridge: { id: plant-7 }
-data_dir: /var/lib/bridge
+data_dir: /var/lib/mqtt-bridge
 sessions:
   plant: { url: "mqtt://localhost:1883", client_id: "plant-7${REPLICA:-}" }
   cloud: { url: "mqtt://localhost:1884", client_id: plant-7-up, max_in_flight: 20 }
@@ -222,7 +231,7 @@ fn i25_a_bad_file_stops_the_start() {
 
 #[test]
 fn the_reason_for_a_failed_start_is_logged() {
-    let folder = folder_with(&TWO_ROUTES.replace("/var/lib/bridge", ".").replace(
+    let folder = folder_with(&TWO_ROUTES.replace("/var/lib/mqtt-bridge", ".").replace(
         "topics: [\"alarms/#\"]",
         "topics: [\"alarms/#\", \"alarms/x\"]",
     ));
@@ -284,7 +293,7 @@ fn the_file_comes_from_argument_option_or_environment() {
     assert!(said(&output).contains("missing.yaml"), "{}", said(&output));
     let output = bridge(Path::new("/"), &["check"]);
     let answer = said(&output);
-    assert!(answer.contains("/etc/bridge/bridge.yaml"), "{answer}");
+    assert!(answer.contains("/etc/mqtt-bridge/bridge.yaml"), "{answer}");
 }
 
 #[test]

@@ -9,10 +9,7 @@ use bridge_testkit::ProtocolLevel;
 const BOOK: &str = include_str!("../../../../docs/src/interoperability.md");
 
 async fn passes_its_trials(broker: InstalledBroker, protocol: ProtocolLevel) {
-    let (program, broker) = (
-        Path::new(env!("CARGO_BIN_EXE_mqtt-bridge")),
-        broker.start(protocol).await,
-    );
+    let (program, broker) = (Path::new(crate::PROGRAM), broker.start(protocol).await);
     let report = Box::pin(interop::run(program, &broker, &[])).await.unwrap();
     println!("{report}");
     if let Some((trial, log)) = report.faults().next() {

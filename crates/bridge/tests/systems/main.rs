@@ -1,4 +1,5 @@
-//! The executable with other systems than Mosquitto: other brokers, databases, HTTP servers and a browser.
+//! The executable with other systems than Mosquitto: other brokers, databases, a collector and a browser.
+//! The tests of a transport are in its crate, in `crates/plugins`.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -9,10 +10,8 @@
 
 mod brokers;
 mod page;
-#[cfg(feature = "http")]
 mod recipes;
 mod replicas;
-#[cfg(feature = "otlp")]
 mod traces;
-#[cfg(all(feature = "http", feature = "redis"))]
-mod transports;
+
+const PROGRAM: &str = env!("CARGO_BIN_EXE_mqtt-bridge");

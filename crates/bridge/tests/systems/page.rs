@@ -1,18 +1,18 @@
 //! Tests of the operator's page in a real browser, with a running bridge between real brokers.
 
-mod accessible;
-mod counting;
-mod desk;
-mod fates;
+mod accessibility;
+mod connection;
+mod counts;
+mod driver;
+mod escaping;
+mod fixture;
 mod keyboard;
 mod many_routes;
-mod night_call;
-mod operate;
+mod operations;
+mod redrive;
+mod replicas;
 mod resend;
 mod roles;
 mod screenshots;
-mod stage;
-mod standby;
-mod strangers;
+mod search;
 mod tail;
-mod trouble;

@@ -8,148 +8,17 @@ mod tables;
 
 use std::fs;
 use std::path::Path;
-use std::time::Duration;
 
-use bridge_testkit::systems::{HttpApp, InfluxDb, RedisServer};
-use bridge_testkit::{
-    BindingLedger, BridgeProcess, Installation, Mosquitto, PortLease, Postgres, RawClient,
-    RawPublish, http, wait_for, wait_until,
+use bridge_system_tests::recipe::{
+    CLOUD, PLANT, Recipe, TIMEOUT, block, blocks, next, output_of, publish, publish_as_in, read,
+    subscriber,
 };
+use bridge_testkit::systems::{HttpApp, InfluxDb, RedisServer};
+use bridge_testkit::{Mosquitto, PortLease, Postgres, RawClient, RawPublish, http, wait_until};
 use serde_json::{Value, json};
 use tokio::process::Command;
 
-const PROGRAM: &str = env!("CARGO_BIN_EXE_mqtt-bridge");
-const TIMEOUT: Duration = Duration::from_secs(60);
-/// The brokers of the recipes.
-pub(crate) const PLANT: &str = "localhost:1883";
-pub(crate) const CLOUD: &str = "localhost:1884";
-
-pub(crate) fn read(path: &str) -> String {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    fs::read_to_string(root.join(path)).unwrap()
-}
-
-/// The first fenced block of a language.
-pub(crate) fn block(page: &str, language: &str) -> String {
-    blocks(page, language).remove(0)
-}
-
-fn blocks(page: &str, language: &str) -> Vec<String> {
-    let (page, fence) = (read(page), format!("```{language}\n"));
-    let content = |rest: &str| rest.split_once("```").unwrap().0.to_owned();
-    page.split(&fence).skip(1).map(content).collect()
-}
-
-async fn output_of(command: &mut Command) -> String {
-    let output = command.output().await.unwrap();
-    assert!(output.status.success(), "{command:?}: {output:?}");
-    String::from_utf8(output.stdout).unwrap()
-}
-
-/// Runs the `mosquitto_pub` lines of a page, and the line that sets their time `T`. The brokers stand for the ports 1883 and 1884.
-pub(crate) async fn publish_as_in(page: &str, brokers: &[&Mosquitto]) {
-    let page = read(page);
-    let lines = page
-        .lines()
-        .filter(|it| it.starts_with("mosquitto_pub ") || it.starts_with("T="));
-    let mut script = lines.collect::<Vec<_>>().join("\n");
-    assert!(!script.is_empty(), "the page publishes nothing");
-    for (shown, broker) in (1883..).zip(brokers) {
-        let real = format!(" -h 127.0.0.1 -p {} ", broker.port());
-        script = script.replace(&format!(" -p {shown} "), &real);
-    }
-    output_of(Command::new("sh").args(["-ec", &script])).await;
-}
-
-pub(crate) async fn publish<P: AsRef<str>>(broker: &Mosquitto, messages: &[(impl AsRef<str>, P)]) {
-    let mut client = RawClient::connect(broker.port(), "sensor").await.unwrap();
-    let messages = messages
-        .iter()
-        .map(|(topic, payload)| RawPublish::new(topic.as_ref(), payload.as_ref().to_owned()));
-    let messages: Vec<_> = messages.collect();
-    client.publish_all(messages, 20).await.expect_all_accepted();
-    client.disconnect().await.unwrap();
-}
-
-pub(crate) async fn subscriber(broker: &Mosquitto, filter: &str) -> RawClient {
-    let mut client = RawClient::connect(broker.port(), "reader").await.unwrap();
-    assert_eq!(client.subscribe(&[(filter, 1)]).await.unwrap(), [1]);
-    client
-}
-
-/// The next messages, each as `topic payload`.
-pub(crate) async fn next(subscriber: &mut RawClient, count: usize) -> Vec<String> {
-    let messages = subscriber.collect(count, TIMEOUT).await.unwrap();
-    let line = |it: &RawPublish| format!("{} {}", it.topic, String::from_utf8_lossy(&it.payload));
-    messages.iter().map(line).collect()
-}
-
-/// A running bridge with the file of a recipe.
-pub(crate) struct Recipe {
-    bridge: BridgeProcess,
-    pub(crate) installation: Installation,
-}
-
-impl Recipe {
-    pub(crate) async fn run(file: &str, ports: &[(&str, u16)]) -> Self {
-        Self::of_text(read(&format!("config/{file}")), ports).await
-    }
-
-    /// Puts a port of 127.0.0.1 in place of each address. The file must pass `check`, which runs
-    /// its `tests`, without a warning.
-    pub(crate) async fn of_text(mut text: String, ports: &[(&str, u16)]) -> Self {
-        for (address, port) in ports {
-            assert!(text.contains(address), "{address} is not in\n{text}");
-            text = text.replace(address, &format!("127.0.0.1:{port}"));
-        }
-        let installation = Installation::with(|port| {
-            format!("{text}monitor: {{ listen: \"127.0.0.1:{port}\" }}\n")
-        });
-        // These always have a warning.
-        let strict = if text.contains("3.1.1") || text.contains("+pubsub://") {
-            ""
-        } else {
-            " --deny-warnings"
-        };
-        command(&installation, &format!("check{strict}")).await;
-        Self {
-            bridge: installation.bridge(PROGRAM).start().await,
-            installation,
-        }
-    }
-
-    /// Waits until a binding has delivered and given up exactly this many messages.
-    pub(crate) async fn settled(
-        &self,
-        route: &str,
-        binding: &str,
-        delivered: u64,
-        dead_letters: u64,
-    ) {
-        let what = format!("{delivered} are delivered, and {dead_letters} are dead letters");
-        wait_for(&what, TIMEOUT, async || {
-            let now = BindingLedger::of(&self.bridge.metrics().await, route, binding);
-            let counts = (now.delivered, now.dead_letters);
-            (counts == (delivered, dead_letters) && now.is_drained()).then_some(())
-        })
-        .await;
-    }
-
-    /// Waits until the answer of `find` has all of these words.
-    async fn finds(&self, topic: &str, words: &[&str]) {
-        wait_for(&format!("`find` says {words:?}"), TIMEOUT, async || {
-            let answer = command(&self.installation, &format!("find {topic}")).await;
-            words.iter().all(|it| answer.contains(it)).then_some(())
-        })
-        .await;
-    }
-}
-
-pub(crate) async fn command(installation: &Installation, words: &str) -> String {
-    let mut command = Command::new(PROGRAM);
-    command.env("BRIDGE_CONFIG", installation.config_path());
-    output_of(command.args(words.split(' '))).await
-}
+use crate::PROGRAM;
 
 #[tokio::test]
 async fn the_readme_delivers_one_message_and_says_which_step_dropped_the_other() {
@@ -160,7 +29,7 @@ async fn the_readme_delivers_one_message_and_says_which_step_dropped_the_other()
         (CLOUD, cloud.port()),
         ("127.0.0.1:8080", admin.port()),
     ];
-    let recipe = Recipe::of_text(block("README.md", "yaml"), &ports).await;
+    let recipe = Recipe::of_text(PROGRAM, block("README.md", "yaml"), &ports).await;
     let mut reader = subscriber(&cloud, "#").await;
 
     publish_as_in("README.md", &[&plant]).await;
@@ -176,7 +45,7 @@ async fn the_readme_delivers_one_message_and_says_which_step_dropped_the_other()
 async fn two_way_sync_shows_each_message_once_at_each_broker() {
     let (plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
     let ports = [(PLANT, plant.port()), (CLOUD, cloud.port())];
-    let recipe = Recipe::run("two-way.yaml", &ports).await;
+    let recipe = Recipe::run(PROGRAM, "two-way.yaml", &ports).await;
     let mut readers = [
         (subscriber(&plant, "#").await, ""),
         (subscriber(&cloud, "#").await, "plants/7/"),
@@ -220,8 +89,8 @@ async fn readings_become_rows_in_postgresql_and_a_bad_one_a_dead_letter() {
     let mut device = RawClient::connect(plant.port(), "device").await.unwrap();
     let published = device.publish_all([old.retained()], 1).await;
     published.expect_all_accepted();
-    let recipe = Recipe::of_text(text, &ports).await;
-    command(&recipe.installation, "check --connect").await;
+    let recipe = Recipe::of_text(PROGRAM, text, &ports).await;
+    recipe.command("check --connect").await;
 
     publish(&plant, &[("sensors/oven", r#"{"value": "warm"}"#)]).await;
     publish_as_in(PAGE, &[&plant]).await;
@@ -262,7 +131,7 @@ routes:
 "
     );
     let ports = [(PLANT, plant.port()), ("localhost:6379", redis.port())];
-    let recipe = Recipe::of_text(text, &ports).await;
+    let recipe = Recipe::of_text(PROGRAM, text, &ports).await;
 
     publish(&plant, &[("sensors/oven", "{broken")]).await;
 
@@ -283,7 +152,7 @@ async fn readings_become_points_in_influxdb_and_no_payload_adds_a_line() {
     };
     query("CREATE+DATABASE+plant").await;
     let ports = [(PLANT, plant.port()), ("localhost:8086", influx.port())];
-    let recipe = Recipe::run("influxdb.yaml", &ports).await;
+    let recipe = Recipe::run(PROGRAM, "influxdb.yaml", &ports).await;
 
     publish_as_in("docs/src/to-influxdb.md", &[&plant]).await;
     recipe.settled("readings", "influx", 1, 0).await;
@@ -313,7 +182,7 @@ async fn a_webhook_gets_one_alarm_and_one_all_clear_each_time() {
     const TOPIC: &str = "sensors/boiler/temperature";
     let (plant, chat) = tokio::join!(Mosquitto::start(), HttpApp::start());
     let ports = [(PLANT, plant.port()), ("localhost:8065", chat.port())];
-    let recipe = Recipe::run("webhook.yaml", &ports).await;
+    let recipe = Recipe::run(PROGRAM, "webhook.yaml", &ports).await;
 
     publish_as_in("docs/src/alarms.md", &[&plant]).await;
     let later = ["95", r#""broken""#, "60", "81.5"];
@@ -339,9 +208,9 @@ async fn a_webhook_gets_one_alarm_and_one_all_clear_each_time() {
 #[ignore = "long suite: it measures the bytes on a line"]
 async fn a_metered_line_carries_every_change_in_a_tenth_of_the_bytes_of_the_readings() {
     let (plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
-    let _unpacker = Recipe::run("metered-cloud.yaml", &[(CLOUD, cloud.port())]).await;
+    let _unpacker = Recipe::run(PROGRAM, "metered-cloud.yaml", &[(CLOUD, cloud.port())]).await;
     let ports = [(PLANT, plant.port()), (CLOUD, cloud.port())];
-    let recipe = Recipe::run("metered-plant.yaml", &ports).await;
+    let recipe = Recipe::run(PROGRAM, "metered-plant.yaml", &ports).await;
     let mut reader = subscriber(&cloud, "plants/#").await;
 
     // 33 sensors send 15 readings. Every fifth one is a change, and the others are noise.
@@ -375,6 +244,7 @@ async fn a_metered_line_carries_every_change_in_a_tenth_of_the_bytes_of_the_read
 async fn a_later_reading_closes_a_window_and_find_names_the_result_of_a_reading() {
     let (plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
     let recipe = Recipe::run(
+        PROGRAM,
         "averages.yaml",
         &[(PLANT, plant.port()), (CLOUD, cloud.port())],
     )
@@ -399,7 +269,7 @@ async fn a_later_reading_closes_a_window_and_find_names_the_result_of_a_reading(
     recipe
         .finds("sensors/# --since 10m", &["merged", "delivered"])
         .await;
-    let found = command(&recipe.installation, "find sensors/# --state merged").await;
+    let found = recipe.command("find sensors/# --state merged").await;
     let id = found
         .lines()
         .last()
@@ -413,35 +283,6 @@ async fn a_later_reading_closes_a_window_and_find_names_the_result_of_a_reading(
         .await;
 }
 
-#[cfg(feature = "kafka")]
-#[tokio::test]
-async fn telemetry_reaches_kafka_and_a_command_reaches_its_device() {
-    use bridge_testkit::systems::Tansu;
-
-    let (plant, kafka) = tokio::join!(Mosquitto::start(), Tansu::in_memory());
-    kafka.create("telemetry", 1).await;
-    kafka.create("commands", 1).await;
-    let port = kafka.address().rsplit(':').next().unwrap().parse().unwrap();
-    let ports = [(PLANT, plant.port()), ("localhost:9092", port)];
-    let recipe = Recipe::run("kafka.yaml", &ports).await;
-    let mut device = subscriber(&plant, "commands/#").await;
-
-    publish_as_in("docs/src/to-kafka.md", &[&plant]).await;
-    // The key is `pump-3` in hexadecimal.
-    let commands = "[null, 0, \"to nobody\"]\n[\"70756d702d33\", 0, \"stop\"]\n";
-    kafka.client("commands write-keys", commands).await;
-
-    assert_eq!(next(&mut device, 1).await, ["commands/pump-3 stop"]);
-    recipe.settled("commands", "to-plant", 1, 1).await;
-    recipe.settled("telemetry", "to-kafka", 1, 0).await;
-    let records = kafka.records("telemetry").await;
-    let records: Vec<_> = records
-        .iter()
-        .map(|it| json!([it["key"], it["payload"]]))
-        .collect();
-    assert_eq!(records, [json!(["sensors/boiler", "21.5"])]);
-}
-
 #[tokio::test]
 async fn the_events_tell_the_chat_and_the_local_broker_that_the_uplink_is_down() {
     let (plant, mut cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
@@ -453,7 +294,7 @@ async fn the_events_tell_the_chat_and_the_local_broker_that_the_uplink_is_down()
     ];
     let mut reader = subscriber(&plant, "bridge/uplink").await;
     let text = read("config/events.yaml").replace("events\" }", "events\", announce_after: 0s }");
-    let _recipe = Recipe::of_text(text, &ports).await;
+    let _recipe = Recipe::of_text(PROGRAM, text, &ports).await;
     while next(&mut reader, 1).await != ["bridge/uplink 1"] {}
 
     cloud.stop().await;
@@ -525,6 +366,7 @@ async fn each_recipe_is_written_by_init_and_starts_as_an_ordinary_user_in_an_emp
                 .args(isolation)
                 .args(["sh", "-c", "ip link set lo up; exec \"$@\"", "sh"]);
             command.args(user).arg(&program).args(arguments);
+            command.env("PATH", bridge_testkit::search_path());
             command.current_dir(&folder).kill_on_drop(true);
             command
         };

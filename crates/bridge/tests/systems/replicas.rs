@@ -3,13 +3,13 @@
 mod archive;
 mod audit;
 mod database;
+mod dead_letters;
 mod faults;
-mod finding;
 pub(crate) mod group;
-mod letters;
+mod operations;
 mod pair;
+mod search;
 mod step_state;
 mod store_change;
 mod takeover;
-mod unbound;
-mod whole;
+mod unbound_queues;

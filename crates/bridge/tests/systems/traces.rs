@@ -18,7 +18,8 @@ use serde_json::Value;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
-const BRIDGE: &str = env!("CARGO_BIN_EXE_mqtt-bridge");
+use crate::PROGRAM;
+
 const TIMEOUT: Duration = Duration::from_secs(30);
 const TRACE: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
 const PARENT: &str = "00f067aa0ba902b7";
@@ -131,7 +132,7 @@ async fn a_trace_goes_on_from_the_sender_over_the_bridge_to_the_consumer() {
     let destination = ScriptedBroker::behaving(refusing).await;
     let installation = Installation::new(&TestConfig::between(source.url(), destination.url()));
     let endpoint = format!("http://127.0.0.1:{}", port.port());
-    let process = installation.bridge(BRIDGE);
+    let process = installation.bridge(PROGRAM);
     let process = process
         .env("OTEL_EXPORTER_OTLP_ENDPOINT", endpoint)
         .env("OTEL_EXPORTER_OTLP_HEADERS", "x-key=a%20b")
@@ -205,7 +206,7 @@ async fn a_collector_that_is_away_holds_nothing_up_and_gets_the_spans_later() {
     let destination = ScriptedBroker::accepting().await;
     let installation = Installation::new(&TestConfig::between(source.url(), destination.url()));
     let endpoint = format!("https://127.0.0.1:{}/v1/traces", front.port());
-    let process = installation.bridge(BRIDGE);
+    let process = installation.bridge(PROGRAM);
     let process = process
         .env("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", endpoint)
         .env("SSL_CERT_FILE", authority.certificate());
@@ -253,7 +254,7 @@ async fn spans_are_sent_as_compressed_protobuf_if_the_environment_asks_for_it() 
     let destination = ScriptedBroker::accepting().await;
     let installation = Installation::new(&TestConfig::between(source.url(), destination.url()));
     let process = installation
-        .bridge(BRIDGE)
+        .bridge(PROGRAM)
         .env(
             "OTEL_EXPORTER_OTLP_ENDPOINT",
             format!("http://127.0.0.1:{}", collector.port()),

@@ -1,5 +1,5 @@
 //! Tests of the executable between real servers, judged from outside: [`chaos`] causes faults, and
-//! [`interop`] tries a broker.
+//! [`interop`] tries a broker. [`recipe`] and [`transports`] have what several test programs share.
 
 #![allow(
     clippy::unwrap_used,
@@ -12,3 +12,5 @@
 
 pub mod chaos;
 pub mod interop;
+pub mod recipe;
+pub mod transports;

@@ -6,8 +6,10 @@ use std::ffi::{OsStr, OsString};
 use std::fs::{self, OpenOptions};
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
+use std::sync::OnceLock;
 use std::time::Duration;
 
+use bridge_test_programs::EXECUTABLE_VARIABLE;
 use tempfile::TempDir;
 use tokio::process::{Child, Command};
 use tokio::time::{Instant, sleep, timeout};
@@ -22,6 +24,18 @@ use crate::wait::wait_for;
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The pause between two checks whether it is ready.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// The path of `mqtt-bridge` with all features, for the tests of a plugin.
+///
+/// Cargo builds an executable only for the tests of its own package. So `cargo xtask test` builds it, and
+/// names it in [`EXECUTABLE_VARIABLE`]. A file that is only found in `target` could be out of date.
+pub fn executable() -> &'static str {
+    static PATH: OnceLock<String> = OnceLock::new();
+    PATH.get_or_init(|| {
+        std::env::var(EXECUTABLE_VARIABLE)
+            .expect("this test needs a new build of mqtt-bridge: run `cargo xtask test NAME`")
+    })
+}
 
 /// The command to run; created by [`BridgeProcess::builder`].
 #[derive(Debug, Clone)]
@@ -106,8 +120,8 @@ pub struct BridgeProcess {
 }
 
 impl BridgeProcess {
-    /// Runs `program`. Pass `env!("CARGO_BIN_EXE_mqtt-bridge")`, which is available only in the crate of
-    /// the binary.
+    /// Runs `program`. Pass `env!("CARGO_BIN_EXE_mqtt-bridge")` in the crate of the binary, and
+    /// [`executable`] elsewhere.
     pub fn builder(program: impl AsRef<Path>) -> BridgeProcessBuilder {
         BridgeProcessBuilder {
             program: program.as_ref().to_owned(),

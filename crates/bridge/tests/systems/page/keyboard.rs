@@ -3,8 +3,8 @@
 use bridge_testkit::RawPublish;
 use bridge_testkit::browser::{ENTER, ESCAPE, SHIFT_TAB, SPACE, TAB};
 
-use crate::page::desk::Desk;
-use crate::page::stage::{Stage, TOKEN};
+use crate::page::driver::PageDriver;
+use crate::page::fixture::{PageFixture, TOKEN};
 
 /// Whether the focused element is visibly marked.
 const SEEN: &str = "(e => { \
@@ -12,13 +12,13 @@ const SEEN: &str = "(e => { \
         return getComputedStyle(of).outlineStyle !== 'none' })(document.activeElement)";
 
 /// Presses `key` until the element with this name has the focus.
-async fn reach(desk: &Desk, key: &str, name: &str) {
+async fn reach(page: &PageDriver, key: &str, name: &str) {
     let mut passed = Vec::new();
     for _ in 0..80 {
-        desk.browser.press(key).await;
-        let focused = desk.focused().await;
+        page.browser.press(key).await;
+        let focused = page.focused().await;
         if focused != "BODY" {
-            let seen = desk.browser.is(SEEN).await;
+            let seen = page.browser.is(SEEN).await;
             assert!(seen, "one does not see that the focus is on {focused:?}");
         }
         if focused == name {
@@ -30,89 +30,91 @@ async fn reach(desk: &Desk, key: &str, name: &str) {
 }
 
 #[tokio::test]
-#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
+#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
 async fn an_incident_can_be_resolved_with_the_keyboard_alone() {
-    let stage = Stage::start().await;
-    stage
+    let fixture = PageFixture::start().await;
+    fixture
         .publish([
             RawPublish::new("sensors/boiler", "1"),
             RawPublish::new("sensors/kiln", "2"),
         ])
         .await;
-    stage.dead_letters(2).await;
-    stage.mend().await;
-    let desk = Desk::at(&stage).await;
-    let browser = &desk.browser;
+    fixture.dead_letters(2).await;
+    fixture.mend().await;
+    let page = PageDriver::at(&fixture).await;
+    let browser = &page.browser;
 
     // The field of the token has the focus.
     browser.press(TOKEN).await;
     browser.press(ENTER).await;
-    desk.sees_condition("dead_letters", "telemetry/cloud").await;
-    reach(&desk, TAB, "Show dead letters").await;
+    page.sees_condition("dead_letters", "telemetry/cloud").await;
+    reach(&page, TAB, "Show dead letters").await;
     browser.press(ENTER).await;
     // The overview has a similar text, so check that the new view has the focus.
     browser
         .until("document.activeElement.innerText === 'Dead letters'")
         .await;
     browser.sees("2 dead letters").await;
-    reach(&desk, TAB, "search").await;
+    reach(&page, TAB, "search").await;
     browser.press("sensors/kiln").await;
     browser.press(ENTER).await;
     browser.sees("1 dead letter found").await;
-    reach(&desk, TAB, "sensors/kiln").await;
+    reach(&page, TAB, "sensors/kiln").await;
     browser.press(ENTER).await;
     browser.sees("Payload").await;
-    reach(&desk, TAB, "← Dead letters").await;
+    reach(&page, TAB, "← Dead letters").await;
     browser.press(ENTER).await;
     browser.sees("1 dead letter found").await;
-    reach(&desk, TAB, "Select all on this page").await;
+    reach(&page, TAB, "Select all on this page").await;
     browser.press(SPACE).await;
     browser.sees("1 selected").await;
 
     // Escape closes a dialog, and the focus returns to the button.
-    reach(&desk, SHIFT_TAB, "Send selected again").await;
+    reach(&page, SHIFT_TAB, "Send selected again").await;
     browser.press(ENTER).await;
     browser.sees("Redrive 1 dead letter?").await;
     browser.press(ESCAPE).await;
     browser.until("!document.querySelector('dialog')").await;
-    assert_eq!(desk.focused().await, "Send selected again");
+    assert_eq!(page.focused().await, "Send selected again");
     browser.press(ENTER).await;
     browser.sees("Redrive 1 dead letter?").await;
     // The focus does not leave the dialog.
-    reach(&desk, TAB, "Cancel").await;
-    reach(&desk, TAB, "Redrive").await;
+    reach(&page, TAB, "Cancel").await;
+    reach(&page, TAB, "Redrive").await;
     browser.press(ENTER).await;
     browser.sees("1 delivered").await;
     browser
         .until("document.getElementById('said').textContent === '1 delivered'")
         .await;
-    reach(&desk, TAB, "Close").await;
+    reach(&page, TAB, "Close").await;
     browser.press(ENTER).await;
     browser.sees("No dead letter matches.").await;
 
     // A link at the top of the page skips the navigation.
-    desk.go("#/").await;
+    page.go("#/").await;
     browser.sees("Routes and their bindings").await;
-    reach(&desk, SHIFT_TAB, "Skip to content").await;
+    reach(&page, SHIFT_TAB, "Skip to content").await;
     browser.press(ENTER).await;
     assert!(browser.is("document.activeElement.id === 'content'").await);
-    reach(&desk, SHIFT_TAB, "Log out").await;
+    reach(&page, SHIFT_TAB, "Log out").await;
     browser.press(ENTER).await;
     browser.sees("You have logged out.").await;
 }
 
 #[tokio::test]
-#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
+#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
 async fn the_focus_stays_when_an_ended_condition_leaves_the_list() {
-    let mut stage = Stage::start().await;
-    stage.publish([RawPublish::new("sensors/kiln", "1")]).await;
-    stage.dead_letters(1).await;
-    stage.historian.stop().await;
-    let desk = Desk::logged_in(&stage).await;
-    desk.sees_condition("destination_down", "historian").await;
-    desk.sees_condition("dead_letters", "telemetry/cloud").await;
-    reach(&desk, TAB, "Show dead letters").await;
-    stage.historian.restart().await;
-    desk.sees_no_condition("destination_down").await;
-    assert_eq!(desk.focused().await, "Show dead letters");
+    let mut fixture = PageFixture::start().await;
+    fixture
+        .publish([RawPublish::new("sensors/kiln", "1")])
+        .await;
+    fixture.dead_letters(1).await;
+    fixture.historian.stop().await;
+    let page = PageDriver::logged_in(&fixture).await;
+    page.sees_condition("destination_down", "historian").await;
+    page.sees_condition("dead_letters", "telemetry/cloud").await;
+    reach(&page, TAB, "Show dead letters").await;
+    fixture.historian.restart().await;
+    page.sees_no_condition("destination_down").await;
+    assert_eq!(page.focused().await, "Show dead letters");
 }

@@ -1,14 +1,15 @@
 //! From the configuration of the README: find an order by its number, correct a step, and resend it.
 
+use bridge_system_tests::recipe::{CLOUD, PLANT, Recipe, block, next, publish, subscriber};
 use bridge_testkit::browser::ENTER;
 use bridge_testkit::{Mosquitto, PortLease};
 use serde_json::json;
 
-use crate::page::desk::Desk;
-use crate::recipes::{CLOUD, PLANT, Recipe, block, command, next, publish, subscriber};
+use crate::PROGRAM;
+use crate::page::driver::PageDriver;
 
 #[tokio::test]
-#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
+#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
 async fn an_order_that_a_transform_spoiled_is_found_by_its_number_and_resent() {
     let cloud = Mosquitto::builder().config_line("max_packet_size 150");
     let (plant, cloud) = tokio::join!(Mosquitto::start(), cloud.start());
@@ -21,7 +22,7 @@ async fn an_order_that_a_transform_spoiled_is_found_by_its_number_and_resent() {
     let unit = "C".repeat(200);
     let spoiling = format!("      - transform: '{{nr: .order, unit: \"{unit}\"}}'\n    bindings:");
     let text = block("README.md", "yaml").replace("    bindings:", &spoiling);
-    let recipe = Recipe::of_text(text, &ports).await;
+    let recipe = Recipe::of_text(PROGRAM, text, &ports).await;
     let mut reader = subscriber(&cloud, "#").await;
     publish(
         &plant,
@@ -30,51 +31,51 @@ async fn an_order_that_a_transform_spoiled_is_found_by_its_number_and_resent() {
     .await;
     recipe.settled("telemetry", "to-cloud", 0, 1).await;
 
-    let desk = Desk::at_url(&format!("http://127.0.0.1:{}/", admin.port())).await;
-    desk.log_in("choose-a-long-password").await;
-    desk.browser.sees("Routes and their bindings").await;
-    desk.fill("message", &format!("4711{ENTER}")).await;
-    desk.browser.sees(r#"{"order": 4711, "temp": 90}"#).await;
-    desk.browser.sees("packet_too_large").await;
-    desk.click("a", "Look at it").await;
-    desk.browser.sees("CCCCCCCC").await;
+    let page = PageDriver::at_url(&format!("http://127.0.0.1:{}/", admin.port())).await;
+    page.log_in("choose-a-long-password").await;
+    page.browser.sees("Routes and their bindings").await;
+    page.fill("message", &format!("4711{ENTER}")).await;
+    page.browser.sees(r#"{"order": 4711, "temp": 90}"#).await;
+    page.browser.sees("packet_too_large").await;
+    page.click("a", "Look at it").await;
+    page.browser.sees("CCCCCCCC").await;
     // The steps give the same result, so the page chooses a redrive.
-    desk.click("button", "Send again").await;
-    desk.browser.sees("Redrive 1 dead letter?").await;
-    desk.click("button", "Cancel").await;
+    page.click("button", "Send again").await;
+    page.browser.sees("Redrive 1 dead letter?").await;
+    page.click("button", "Cancel").await;
 
     recipe.installation.edit(|text| text.replace(&unit, "C"));
-    command(&recipe.installation, "reload").await;
-    desk.click("button", "Send again").await;
-    desk.browser.sees("The steps have changed since").await;
-    desk.browser
+    recipe.command("reload").await;
+    page.click("button", "Send again").await;
+    page.browser.sees("The steps have changed since").await;
+    page.browser
         .sees("the parts that were delivered come again")
         .await;
-    desk.browser.sees(r#"{"nr":4711,"unit":"C"}"#).await;
-    desk.click("button", "Resend 1 message").await;
-    desk.browser
+    page.browser.sees(r#"{"nr":4711,"unit":"C"}"#).await;
+    page.click("button", "Resend 1 message").await;
+    page.browser
         .sees("Done: 1 original found; 1 delivered")
         .await;
     assert_eq!(
         next(&mut reader, 1).await,
         [r#"plants/7/sensors/boiler {"nr":4711,"unit":"C"}"#]
     );
-    desk.click("button", "Close").await;
+    page.click("button", "Close").await;
 
-    desk.fill("message", &format!(".order == 4711{ENTER}"))
+    page.fill("message", &format!(".order == 4711{ENTER}"))
         .await;
-    desk.browser.sees("resent from the archive").await;
-    desk.go("#/dead-letters").await;
-    desk.browser.sees("1 × packet_too_large").await;
-    desk.go("#/jobs").await;
-    desk.browser.sees("1 delivered").await;
-    desk.fill("message", &format!("4712{ENTER}")).await;
-    desk.browser.sees("the archive was searched").await;
-    assert_eq!(desk.violations().await, [""; 0]);
+    page.browser.sees("resent from the archive").await;
+    page.go("#/dead-letters").await;
+    page.browser.sees("1 × packet_too_large").await;
+    page.go("#/jobs").await;
+    page.browser.sees("1 delivered").await;
+    page.fill("message", &format!("4712{ENTER}")).await;
+    page.browser.sees("the archive was searched").await;
+    assert_eq!(page.violations().await, [""; 0]);
 }
 
 /// A bridge with the file of the README and one more step, and a browser at its page.
-async fn shop(step: &str) -> (Mosquitto, Mosquitto, Recipe, Desk, PortLease) {
+async fn shop(step: &str) -> (Mosquitto, Mosquitto, Recipe, PageDriver, PortLease) {
     let (plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
     let admin = PortLease::take();
     let ports = [
@@ -84,19 +85,19 @@ async fn shop(step: &str) -> (Mosquitto, Mosquitto, Recipe, Desk, PortLease) {
     ];
     let steps = format!("      - {step}\n    bindings:");
     let text = block("README.md", "yaml").replace("    bindings:", &steps);
-    let recipe = Recipe::of_text(text, &ports).await;
-    let desk = Desk::at_url(&format!("http://127.0.0.1:{}/", admin.port())).await;
-    desk.log_in("choose-a-long-password").await;
-    desk.browser.sees("Routes and their bindings").await;
-    (plant, cloud, recipe, desk, admin)
+    let recipe = Recipe::of_text(PROGRAM, text, &ports).await;
+    let page = PageDriver::at_url(&format!("http://127.0.0.1:{}/", admin.port())).await;
+    page.log_in("choose-a-long-password").await;
+    page.browser.sees("Routes and their bindings").await;
+    (plant, cloud, recipe, page, admin)
 }
 
 #[tokio::test]
-#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
+#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
 async fn a_delivered_order_shows_what_was_sent_and_is_sent_again_only_with_the_corrected_step() {
-    let (plant, cloud, recipe, desk, _admin) =
+    let (plant, cloud, recipe, page, _admin) =
         shop("transform: '{order, price: (.cents / 10)}'").await;
-    let browser = &desk.browser;
+    let browser = &page.browser;
     let steps = "[...document.querySelectorAll('.flow .chain i')].map((it) => it.textContent)";
     browser
         .until(&format!("{steps}.join() === 'filter,transform'"))
@@ -111,7 +112,7 @@ async fn a_delivered_order_shows_what_was_sent_and_is_sent_again_only_with_the_c
     );
     recipe.settled("telemetry", "to-cloud", 1, 0).await;
 
-    desk.fill("message", &format!("4711{ENTER}")).await;
+    page.fill("message", &format!("4711{ENTER}")).await;
     for text in [order, spoiled, "Sent: changed by route.2.transform;"] {
         browser.sees(text).await;
     }
@@ -119,7 +120,7 @@ async fn a_delivered_order_shows_what_was_sent_and_is_sent_again_only_with_the_c
     let file = recipe.installation.config_path();
     let text = std::fs::read_to_string(&file).unwrap();
     std::fs::write(file, text.replace("/ 10)", "/ 100)")).unwrap();
-    desk.click("button", "Send again").await;
+    page.click("button", "Send again").await;
     browser
         .sees("the configuration file differs from what runs")
         .await;
@@ -129,31 +130,31 @@ async fn a_delivered_order_shows_what_was_sent_and_is_sent_again_only_with_the_c
             .await
     );
 
-    command(&recipe.installation, "reload").await;
-    desk.click("button", "Count again").await;
+    recipe.command("reload").await;
+    page.click("button", "Count again").await;
     let corrected = r#"{"order":4711,"price":12.99}"#;
     browser.sees(corrected).await;
-    desk.click("button", "Resend 1 message").await;
+    page.click("button", "Resend 1 message").await;
     assert_eq!(
         next(&mut reader, 1).await,
         [format!("plants/7/sensors/shop {corrected}")]
     );
     browser.sees("Done: 1 original found; 1 delivered").await;
-    desk.click("button", "Close").await;
+    page.click("button", "Close").await;
 
     // A search by topic leads to the payloads too.
-    desk.fill("message", &format!("sensors/#{ENTER}")).await;
-    desk.click("a", "Payload").await;
+    page.fill("message", &format!("sensors/#{ENTER}")).await;
+    page.click("a", "Payload").await;
     browser.sees("the steps have changed since").await;
     browser.sees("confirmed by its digest").await;
-    assert_eq!(desk.violations().await, [""; 0]);
+    assert_eq!(page.violations().await, [""; 0]);
 }
 
 #[tokio::test]
-#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
+#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
 async fn a_list_that_shows_a_part_of_a_period_counts_all_of_it_before_it_sends_only_these() {
-    let (plant, _cloud, recipe, desk, _admin) = shop("transform: '{order}'").await;
-    let browser = &desk.browser;
+    let (plant, _cloud, recipe, page, _admin) = shop("transform: '{order}'").await;
+    let browser = &page.browser;
     let order = |number| {
         (
             "sensors/shop",
@@ -169,7 +170,7 @@ async fn a_list_that_shows_a_part_of_a_period_counts_all_of_it_before_it_sends_o
             .strftime("%FT%R")
             .to_string()
     };
-    desk.go("#/messages?search=order&when=between").await;
+    page.go("#/messages?search=order&when=between").await;
     let fill = "const { since, until } = document.querySelector('form.filters').elements; \
                 [since.value, until.value] = arguments";
     for (hours, expected) in [
@@ -186,33 +187,33 @@ async fn a_list_that_shows_a_part_of_a_period_counts_all_of_it_before_it_sends_o
         browser.sees(expected).await;
     }
 
-    desk.click("button", "Send all that match again").await;
+    page.click("button", "Send all that match again").await;
     browser.sees("Resend 120 messages").await;
     publish(&plant, &[order(120)]).await;
     recipe.settled("telemetry", "to-cloud", 121, 0).await;
-    desk.click("button", "Resend 120 messages").await;
+    page.click("button", "Resend 120 messages").await;
     browser
         .sees("Done: 120 originals found; 120 delivered")
         .await;
     recipe.settled("telemetry", "to-cloud", 241, 0).await;
-    assert_eq!(desk.violations().await, [""; 0]);
+    assert_eq!(page.violations().await, [""; 0]);
 }
 
 #[tokio::test]
-#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
+#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
 async fn a_curve_names_its_largest_value_and_its_first_and_last_time() {
-    let (_plant, _cloud, _recipe, desk, _admin) = shop("transform: '{order}'").await;
+    let (_plant, _cloud, _recipe, page, _admin) = shop("transform: '{order}'").await;
     // The bridge has a new point only every 30 s.
     let history = "const ask = window.fetch; \
         const point = (minute, queued) => ({ at: new Date(2026, 10, 30, 3, minute).toJSON(), received: 0, delivered: 0, queued, dead_letters: 0 }); \
         window.fetch = (path, options) => (path === '/api/v1/history' \
           ? Response.json({ points: [point(0, 0), point(10, 1500), point(20, 30)] }) : ask(path, options))";
-    desk.go("#/jobs").await;
-    desk.browser.sees("There are no jobs.").await;
-    desk.browser.run(history, json!([])).await;
-    desk.go("#/").await;
+    page.go("#/jobs").await;
+    page.browser.sees("There are no jobs.").await;
+    page.browser.run(history, json!([])).await;
+    page.go("#/").await;
     let labels = "document.querySelectorAll('.graph')[2]?.innerText.trim().split(/\\s+/)";
-    desk.browser
+    page.browser
         .until(&format!(
             "{labels}?.slice(0, 4).join(' ') === '1,500 0 03:00 03:20'"
         ))

@@ -2,19 +2,19 @@
 
 use bridge_testkit::RawPublish;
 
-use crate::page::desk::Desk;
-use crate::page::stage::{OPERATOR, READ_ONLY, Stage, TOKEN, VIEWER};
+use crate::page::driver::PageDriver;
+use crate::page::fixture::{OPERATOR, PageFixture, READ_ONLY, TOKEN, VIEWER};
 
 #[tokio::test]
-#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
+#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
 async fn each_role_sees_its_name_and_only_the_controls_that_it_may_use() {
-    let stage = Stage::start().await;
-    stage
+    let fixture = PageFixture::start().await;
+    fixture
         .publish([RawPublish::new("sensors/refused", "top-secret")])
         .await;
-    stage.dead_letters(1).await;
-    let desk = Desk::at(&stage).await;
-    let browser = &desk.browser;
+    fixture.dead_letters(1).await;
+    let page = PageDriver::at(&fixture).await;
+    let browser = &page.browser;
     let all = ["top-secret", "Pause", " again", "Delete", "Test message"];
     for (token, name, allowed) in [
         (VIEWER, "victor viewer", 0),
@@ -22,15 +22,15 @@ async fn each_role_sees_its_name_and_only_the_controls_that_it_may_use() {
         (OPERATOR, "olga operator", 3),
         (TOKEN, "admin", 5),
     ] {
-        desk.go("#/").await;
-        desk.log_in(token).await;
+        page.go("#/").await;
+        page.log_in(token).await;
         browser.sees("Routes and their bindings").await;
         assert_eq!(browser.find("//*[@id='who']").await.text().await, name);
         let mut seen = browser.text().await;
-        desk.click("a", "Show dead letters").await;
+        page.click("a", "Show dead letters").await;
         browser.sees("sensors/refused").await;
         seen += &browser.text().await;
-        desk.click("a", "sensors/refused").await;
+        page.click("a", "sensors/refused").await;
         browser.sees("First refused").await;
         seen += &browser.text().await;
         let shown: Vec<_> = all.into_iter().filter(|text| seen.contains(text)).collect();
@@ -39,8 +39,8 @@ async fn each_role_sees_its_name_and_only_the_controls_that_it_may_use() {
             seen.contains("Your role does not show payloads"),
             allowed == 0
         );
-        desk.click("button", "Log out").await;
+        page.click("button", "Log out").await;
         browser.sees("You have logged out.").await;
     }
-    assert_eq!(desk.violations().await, Vec::<String>::new());
+    assert_eq!(page.violations().await, Vec::<String>::new());
 }

@@ -5,14 +5,13 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use bridge_testkit::browser::Scheme;
 use bridge_testkit::{RawClient, RawProperty, RawPublish};
+use data_encoding::BASE64;
 use tokio::time::sleep;
 
-use crate::page::desk::Desk;
-use crate::page::stage::{Stage, StageOptions};
+use crate::page::driver::PageDriver;
+use crate::page::fixture::{FixtureOptions, PageFixture};
 
 /// The topics that the cloud accepts at the end. It still refuses those of the kiln.
 const MENDED: &str = "topic read #\n\
@@ -25,19 +24,21 @@ const DARK: (Scheme, &str) = (Scheme::Dark, "dark");
 /// The window of a phone.
 const PHONE: (u32, u32) = (390, 844);
 
-async fn picture(desk: &Desk, name: &str, schemes: &[(Scheme, &str)]) {
-    picture_of(desk, name, schemes, (1280, 800)).await;
+async fn picture(page: &PageDriver, name: &str, schemes: &[(Scheme, &str)]) {
+    picture_of(page, name, schemes, (1280, 800)).await;
 }
 
 async fn picture_of(
-    desk: &Desk,
+    page: &PageDriver,
     name: &str,
     schemes: &[(Scheme, &str)],
     (width, height): (u32, u32),
 ) {
     for (scheme, ending) in schemes {
-        desk.browser.look(*scheme, width, height).await;
-        let png = STANDARD.decode(desk.browser.screenshot().await).unwrap();
+        page.browser.look(*scheme, width, height).await;
+        let png = BASE64
+            .decode(page.browser.screenshot().await.as_bytes())
+            .unwrap();
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/src/images");
         fs::create_dir_all(&folder).unwrap();
         fs::write(folder.join(format!("page-{name}-{ending}.png")), png).unwrap();
@@ -58,7 +59,7 @@ fn reading(sensor: &str, value: u32) -> RawPublish {
 
 const MACHINES: [&str; 4] = ["press", "oven", "robot", "packer"];
 
-/// 38 routes, which make 40 with those of the stage. The ovens send to the historian.
+/// 38 routes, which make 40 with those of the fixture. The ovens send to the historian.
 fn more_routes() -> String {
     let mut routes = String::new();
     for n in 0..38 {
@@ -93,13 +94,13 @@ async fn traffic(port: u16) {
 #[tokio::test]
 #[ignore = "a tool: `cargo xtask screenshots` writes the pictures of the book with it"]
 async fn screenshots() {
-    let mut stage = Stage::with(StageOptions {
+    let mut fixture = PageFixture::with(FixtureOptions {
         routes: &(more_routes() + "archive: { keep: 24h }\n"),
         reconnect: "{ min: 1s, max: 60s }",
-        ..StageOptions::default()
+        ..FixtureOptions::default()
     })
     .await;
-    let fed = tokio::spawn(traffic(stage.plant.port()));
+    let fed = tokio::spawn(traffic(fixture.plant.port()));
     let denied = [
         reading("boiler-3/pressure", 7),
         reading("kiln/zone-1", 812),
@@ -108,56 +109,56 @@ async fn screenshots() {
         reading("boiler-3/temperature", 411),
         reading("boiler-3/temperature", 412),
     ];
-    stage.publish(denied).await;
-    stage.dead_letters(6).await;
-    let desk = Desk::logged_in(&stage).await;
-    let browser = &desk.browser;
+    fixture.publish(denied).await;
+    fixture.dead_letters(6).await;
+    let page = PageDriver::logged_in(&fixture).await;
+    let browser = &page.browser;
     // Redrive one dead letter. It is refused again, and is now deferred.
-    desk.go("#/dead-letters?search=sensors/kiln/zone-1").await;
+    page.go("#/dead-letters?search=sensors/kiln/zone-1").await;
     browser.sees("1 dead letter found").await;
-    desk.click("button", "Send all 1 again").await;
-    desk.click("button", "Redrive").await;
+    page.click("button", "Send all 1 again").await;
+    page.click("button", "Redrive").await;
     browser.sees("1 deferred").await;
-    desk.click("button", "Close").await;
+    page.click("button", "Close").await;
     // The curves begin with the bridge, and have a point every 30 seconds.
     sleep(Duration::from_secs(90)).await;
-    stage.historian.stop().await;
+    fixture.historian.stop().await;
     sleep(Duration::from_secs(95)).await;
-    desk.go("#/").await;
+    page.go("#/").await;
     browser.sees("Curves:").await;
-    picture_of(&desk, "overview", &[LIGHT], (1280, 1004)).await;
-    picture_of(&desk, "phone", &[LIGHT, DARK], PHONE).await;
+    picture_of(&page, "overview", &[LIGHT], (1280, 1004)).await;
+    picture_of(&page, "phone", &[LIGHT, DARK], PHONE).await;
 
-    desk.go("#/tail?route=telemetry").await;
+    page.go("#/tail?route=telemetry").await;
     browser.sees("Listening").await;
-    desk.click("label", "Show payloads").await;
+    page.click("label", "Show payloads").await;
     browser
         .until("document.querySelectorAll('.topic code').length > 12")
         .await;
-    picture_of(&desk, "tail", &[LIGHT], (1280, 620)).await;
+    picture_of(&page, "tail", &[LIGHT], (1280, 620)).await;
 
-    desk.go("#/messages?search=kiln/zone").await;
+    page.go("#/messages?search=kiln/zone").await;
     browser.sees("Send all that match again").await;
-    picture(&desk, "messages", &[LIGHT]).await;
+    picture(&page, "messages", &[LIGHT]).await;
 
-    desk.go("#/dead-letters").await;
+    page.go("#/dead-letters").await;
     browser.sees("5 dead letters").await;
     for row in 1..=2 {
         let path = format!("//tbody/tr[{row}]//input");
         browser.find(&path).await.click().await;
     }
-    picture(&desk, "dead-letters", &[LIGHT]).await;
+    picture(&page, "dead-letters", &[LIGHT]).await;
     browser.find("//tbody/tr[1]//a").await.click().await;
     browser.sees("\"value\": 412.50").await;
-    picture(&desk, "dead-letter", &[LIGHT]).await;
+    picture(&page, "dead-letter", &[LIGHT]).await;
 
-    stage.cloud.reload(MENDED).await;
-    desk.click("a", "← Dead letters").await;
+    fixture.cloud.reload(MENDED).await;
+    page.click("a", "← Dead letters").await;
     browser.sees("5 dead letters").await;
-    desk.click("button", "Send all 5 again").await;
-    desk.click("button", "Redrive").await;
+    page.click("button", "Send all 5 again").await;
+    page.click("button", "Redrive").await;
     browser.sees("3 delivered").await;
-    picture(&desk, "redriven", &[LIGHT]).await;
+    picture(&page, "redriven", &[LIGHT]).await;
     fed.abort();
     assert!(fed.await.unwrap_err().is_cancelled());
 }

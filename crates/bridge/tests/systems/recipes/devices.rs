@@ -2,13 +2,14 @@
 
 use std::process::Stdio;
 
+use bridge_system_tests::recipe::{PLANT, Recipe, TIMEOUT, block, publish, read};
 use bridge_testkit::systems::InfluxDb;
 use bridge_testkit::{Mosquitto, Postgres, http, npm_folder, wait_for};
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::process::Command;
 
-use super::{PLANT, Recipe, TIMEOUT, block, command, publish, read};
+use crate::PROGRAM;
 
 /// The servers of the recipes, with the table of their page.
 struct DeviceServers {
@@ -50,7 +51,7 @@ impl DeviceServers {
             ("localhost:5432", self.database.port()),
             ("localhost:8086", self.influx.port()),
         ];
-        Recipe::of_text(text, &ports).await
+        Recipe::of_text(PROGRAM, text, &ports).await
     }
 
     async fn points(&self, query: &str) -> Value {
@@ -111,7 +112,7 @@ async fn five_families_of_devices_fill_postgresql_and_influxdb_without_a_dead_le
     ];
     for (name, messages, device, latest, count, field, points) in families {
         let recipe = servers.run(name).await;
-        command(&recipe.installation, "check --connect").await;
+        recipe.command("check --connect").await;
         publish(&servers.plant, &messages).await;
         recipe.settled("readings", "history", count, 0).await;
         wait_for(latest, TIMEOUT, async || {
@@ -192,7 +193,7 @@ async fn sparkplug_client_is_asked_for_its_births_and_they_outlast_a_kill() {
     recipe.settled("readings", "history", 4, 1).await;
 
     recipe.bridge.kill().await;
-    recipe.bridge = recipe.installation.bridge(super::PROGRAM).start().await;
+    recipe.bridge = recipe.installation.bridge(PROGRAM).start().await;
     let extremes = [
         json!(-40),
         json!({ "long": "-9223372036854775807" }),

@@ -2,12 +2,13 @@
 
 use std::time::{Duration, Instant};
 
+use bridge_system_tests::recipe::{
+    CLOUD, PLANT, Recipe, TIMEOUT, block, blocks, next, publish, read, subscriber,
+};
 use bridge_testkit::{CutMode, Mosquitto, Postgres, Proxy, RawClient, RawPublish, wait_for};
 use serde_json::Value;
 
-use super::{
-    CLOUD, PLANT, Recipe, TIMEOUT, block, blocks, command, next, publish, read, subscriber,
-};
+use crate::PROGRAM;
 
 const PAGE: &str = "docs/src/fleet.md";
 /// The centre has this long to show a change.
@@ -64,7 +65,7 @@ async fn the_centre_shows_three_faults_and_their_ends(count: usize, edit: fn(Str
         .await;
     let text = edit(read("config/fleet-centre.yaml")).replace(":5432/fleet", ":5432/bridge");
     let ports = [(CLOUD, hub.port()), ("localhost:5432", database.port())];
-    let centre = Recipe::of_text(text, &ports).await;
+    let centre = Recipe::of_text(PROGRAM, text, &ports).await;
     let (mut line, mut gateways) = (Proxy::start(hub.port()).await, Vec::new());
     for number in 0..count {
         let plant = Mosquitto::start().await;
@@ -72,14 +73,15 @@ async fn the_centre_shows_three_faults_and_their_ends(count: usize, edit: fn(Str
             .replace("gateway-1", &format!("gateway-{number}"))
             .replace("{topic}\" }", "{topic}\", queue: { max_entries: 5 } }");
         let uplink = if number == 0 { line.port() } else { hub.port() };
-        let gateway = Recipe::of_text(text, &[(PLANT, plant.port()), (CLOUD, uplink)]).await;
+        let gateway =
+            Recipe::of_text(PROGRAM, text, &[(PLANT, plant.port()), (CLOUD, uplink)]).await;
         gateways.push((gateway, plant));
     }
     until_shown(&database, count, &[]).await;
 
     line.stall();
     let (full, plant) = &gateways[1];
-    command(&full.installation, "bindings pause telemetry/centre").await;
+    full.command("bindings pause telemetry/centre").await;
     publish(plant, &[("sensors/boiler", "21"); 10]).await;
     gateways[2].0.bridge.kill().await;
     let problems = [
@@ -92,11 +94,10 @@ async fn the_centre_shows_three_faults_and_their_ends(count: usize, edit: fn(Str
     line.cut(CutMode::Reset);
     line.resume();
     line.accept().await;
-    command(
-        &gateways[1].0.installation,
-        "bindings resume telemetry/centre",
-    )
-    .await;
+    gateways[1]
+        .0
+        .command("bindings resume telemetry/centre")
+        .await;
     gateways[2].0.bridge.relaunch();
     until_shown(&database, count, &[]).await;
     gateways[1].0.settled("telemetry", "centre", 10, 0).await;
@@ -109,7 +110,7 @@ async fn the_centre_shows_three_faults_and_their_ends(count: usize, edit: fn(Str
     };
     client.publish_all([clear], 1).await.expect_all_accepted();
     centre.finds("fleet/gone/status", &["dropped"]).await;
-    let dead = command(&centre.installation, "dead-letters list").await;
+    let dead = centre.command("dead-letters list").await;
     assert!(!dead.contains("fleet/gone"), "{dead}");
 }
 
@@ -134,7 +135,8 @@ async fn a_device_gets_its_periodic_message_also_while_the_centre_is_away() {
     let text = read("config/fleet-gateway.yaml").replace("interval: 10s", "interval: 1s");
     let text = text + blocks(PAGE, "yaml").last().unwrap();
     let mut device = subscriber(&plant, "devices/#").await;
-    let _gateway = Recipe::of_text(text, &[(PLANT, plant.port()), (CLOUD, hub.port())]).await;
+    let _gateway =
+        Recipe::of_text(PROGRAM, text, &[(PLANT, plant.port()), (CLOUD, hub.port())]).await;
     device.recv(TIMEOUT).await.unwrap();
     hub.stop().await;
     assert_eq!(

@@ -3,10 +3,11 @@
 use std::ops::Range;
 use std::time::UNIX_EPOCH;
 
+use bridge_system_tests::recipe::{PLANT, Recipe, TIMEOUT, block, publish, publish_as_in, read};
 use bridge_testkit::{Mosquitto, Postgres, RawClient, RawPublish, wait_for};
 
 use super::tables::until_status;
-use super::{PLANT, PROGRAM, Recipe, TIMEOUT, block, command, publish, publish_as_in, read};
+use crate::PROGRAM;
 
 async fn database(tables: &str) -> Postgres {
     let mut database = Postgres::start().await;
@@ -32,7 +33,7 @@ async fn the_recipe_for_energy_meters_corrects_its_rows() {
     let (plant, database) = tokio::join!(Mosquitto::start(), database(&table));
     let text = read("config/energy.yaml").replace(":5432/plant", ":5432/bridge");
     let ports = [(PLANT, plant.port()), ("localhost:5432", database.port())];
-    let _recipe = Recipe::of_text(text, &ports).await;
+    let _recipe = Recipe::of_text(PROGRAM, text, &ports).await;
     publish_as_in("docs/src/energy.md", &[&plant]).await;
     let quarters =
         "SELECT string_agg(kwh::text, ' ' ORDER BY start) FROM energy WHERE period = 'quarter'";
@@ -63,7 +64,7 @@ routes:
 "#
         );
         let ports = [(PLANT, plant.port()), ("localhost:5432", database.port())];
-        let _recipe = Recipe::of_text(text, &ports).await;
+        let _recipe = Recipe::of_text(PROGRAM, text, &ports).await;
         for (ahead, value) in [(6 * 3_600, "1"), (1, "2")] {
             let time = UNIX_EPOCH.elapsed().unwrap().as_secs() + ahead;
             publish(
@@ -172,7 +173,7 @@ impl Plant {
             (PLANT, self.broker.port()),
             ("localhost:5432", self.database.port()),
         ];
-        Recipe::of_text(text.to_owned(), &ports).await
+        Recipe::of_text(PROGRAM, text.to_owned(), &ports).await
     }
 
     /// Each meter sends its readings of these turns.
@@ -288,7 +289,7 @@ async fn i38_after_20_restarts_a_resend_gives_the_sums_of_sql_again() {
         .await;
     for (binding, comparison) in ["sums", "increases"].into_iter().zip(COMPARISONS) {
         let resend = format!("resend --all --binding readings/{binding} --yes");
-        let job = tokio::time::timeout(3 * TIMEOUT, command(&recipe.installation, &resend));
+        let job = tokio::time::timeout(3 * TIMEOUT, recipe.command(&resend));
         job.await.expect("the resend is too slow");
         until_equal(database, comparison).await;
     }
@@ -315,10 +316,10 @@ async fn i38_a_full_queue_wrong_clocks_a_reload_failovers_and_a_retirement_chang
     let edit = async |pair: &[Recipe; 2], old: &str, new: &str| {
         for replica in pair {
             replica.installation.edit(|text| text.replace(old, new));
-            command(&replica.installation, "reload").await;
+            replica.command("reload").await;
         }
     };
-    command(&pair[0].installation, "bindings pause readings/sums").await;
+    pair[0].command("bindings pause readings/sums").await;
     plant.publish(0..3).await;
     let without_clock = |meter| {
         (
@@ -335,7 +336,7 @@ async fn i38_a_full_queue_wrong_clocks_a_reload_failovers_and_a_retirement_chang
     }
     until_status(&pair[0].installation, "queue_full").await;
     edit(&pair, "max_entries: 100", "max_entries: 100000").await;
-    command(&pair[0].installation, "bindings resume readings/sums").await;
+    pair[0].command("bindings resume readings/sums").await;
 
     for (active, turns) in [(0, 5..7), (1, 7..ROUNDS)] {
         plant.publish(turns).await;

@@ -2,13 +2,13 @@
 
 use std::fs;
 
+use bridge_system_tests::recipe::{
+    CLOUD, PLANT, Recipe, TIMEOUT, block, next, publish, publish_as_in, subscriber,
+};
 use bridge_testkit::{Installation, Mosquitto, wait_for};
 use tokio::process::Command;
 
-use super::{
-    CLOUD, PLANT, PROGRAM, Recipe, TIMEOUT, block, command, next, publish, publish_as_in,
-    subscriber,
-};
+use crate::PROGRAM;
 
 const PAGE: &str = "docs/src/tables.md";
 
@@ -33,7 +33,7 @@ async fn a_table_names_the_customer_and_is_reloaded_like_the_configuration() {
     fs::write(&file, &rows).unwrap();
     let text = block(PAGE, "yaml").replace("customers.csv", file.to_str().unwrap());
     let ports = [(PLANT, plant.port()), (CLOUD, cloud.port())];
-    let recipe = Recipe::of_text(text + "archive: { keep: 1h }\n", &ports).await;
+    let recipe = Recipe::of_text(PROGRAM, text + "archive: { keep: 1h }\n", &ports).await;
     let (place, mut reader) = (&recipe.installation, subscriber(&cloud, "#").await);
     let replace = |text: &str| {
         fs::write(&new, text).unwrap();
@@ -69,7 +69,7 @@ async fn a_table_names_the_customer_and_is_reloaded_like_the_configuration() {
         (found.contains("meters/19") && !found.contains("meters/17")).then_some(())
     })
     .await;
-    command(place, "dead-letters redrive --all --yes").await;
+    recipe.command("dead-letters redrive --all --yes").await;
     assert_eq!(next(&mut reader, 1).await, reading(19, "Grace Hopper"));
 }
 
@@ -80,7 +80,12 @@ async fn a_step_that_fails_on_all_messages_is_blamed_and_not_the_destination() {
     let file = folder.path().join("customers.csv");
     fs::write(&file, "meter,name\n1,Ada\n").unwrap();
     let text = block(PAGE, "yaml").replace("customers.csv", file.to_str().unwrap());
-    let recipe = Recipe::of_text(text, &[(PLANT, plant.port()), (CLOUD, cloud.port())]).await;
+    let recipe = Recipe::of_text(
+        PROGRAM,
+        text,
+        &[(PLANT, plant.port()), (CLOUD, cloud.port())],
+    )
+    .await;
     publish(&plant, &[("meters/2", "{}"); 3]).await;
     let status = until_status(&recipe.installation, "route.1.transform: unknown meter").await;
     assert!(status.contains("step_failing"), "{status}");

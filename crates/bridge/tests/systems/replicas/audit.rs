@@ -2,11 +2,12 @@
 
 use bridge_testkit::{RawClient, RawPublish, wait_for, wait_until};
 
-use crate::replicas::group::{ALLOWED, BRIDGE, Group, Reading, TIMEOUT};
+use crate::PROGRAM;
+use crate::replicas::group::{ALLOWED, Group, Reading, TIMEOUT};
 
 /// The exit status and the output of a command.
 async fn command(words: &str) -> (i32, String) {
-    let mut command = tokio::process::Command::new(BRIDGE);
+    let mut command = tokio::process::Command::new(PROGRAM);
     let done = command.args(words.split(' ')).output().await.unwrap();
     let text = String::from_utf8([done.stdout, done.stderr].concat());
     (done.status.code().unwrap(), text.unwrap())

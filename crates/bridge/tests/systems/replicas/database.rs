@@ -9,7 +9,8 @@ use bridge_testkit::{
 use tokio::process::Command;
 use tokio::sync::oneshot;
 
-use crate::replicas::group::{BRIDGE, Group, Reading, TIMEOUT};
+use crate::PROGRAM;
+use crate::replicas::group::{Group, Reading, TIMEOUT};
 
 impl Group {
     async fn until_logged(&self, replica: usize, event: &str) {
@@ -75,7 +76,7 @@ routes:
             broker.url(),
         )
     });
-    let bridge = installation.bridge(BRIDGE).start().await;
+    let bridge = installation.bridge(PROGRAM).start().await;
     let collector = MessageCollector::start(broker.port(), "out/#").await;
     bridge.pause();
     let mut client = RawClient::connect(broker.port(), "sender").await.unwrap();
@@ -257,7 +258,7 @@ async fn a_replica_that_starts_does_not_use_the_former_primary() {
 
 /// What `check --connect` says, and whether it has succeeded.
 async fn check(installation: &Installation) -> (bool, String) {
-    let mut command = Command::new(BRIDGE);
+    let mut command = Command::new(PROGRAM);
     command.args(["check", "--connect", "--config"]);
     let output = command.arg(installation.config_path()).output().await;
     let output = output.unwrap();
@@ -298,7 +299,7 @@ async fn a_replica_without_its_login_or_its_rights_is_not_ready_and_says_why() {
         let (passed, said) = check(&installation).await;
         assert!(!passed && said.contains(words), "{said}");
 
-        let mut bridge = installation.bridge(BRIDGE).spawn();
+        let mut bridge = installation.bridge(PROGRAM).spawn();
         wait_for(words, TIMEOUT, async || {
             let answer = bridge.get("/readyz?level=started").await.ok()?;
             assert_eq!(answer.status, 503, "{}", answer.body);

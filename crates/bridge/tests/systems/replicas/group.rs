@@ -10,7 +10,8 @@ use bridge_testkit::{
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
-pub(crate) const BRIDGE: &str = env!("CARGO_BIN_EXE_mqtt-bridge");
+use crate::PROGRAM;
+
 /// How long a test waits for something that has to happen.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 /// The lease of every replica.
@@ -177,7 +178,7 @@ impl Group {
                 Reading::Exclusive => yaml,
             }
         });
-        let bridge = installation.bridge(BRIDGE).start().await;
+        let bridge = installation.bridge(PROGRAM).start().await;
         self.replicas.push(Replica {
             bridge,
             admin,

@@ -5,7 +5,8 @@ use std::fs;
 use bridge_testkit::{Installation, Mosquitto, Postgres, trickle, wait_for, wait_until};
 use tokio::sync::oneshot;
 
-use crate::replicas::group::{BRIDGE, Group, Reading, TIMEOUT};
+use crate::PROGRAM;
+use crate::replicas::group::{Group, Reading, TIMEOUT};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_first_replica_with_an_empty_database_is_active_without_waiting_for_a_lease() {
@@ -110,7 +111,7 @@ routes:
             source = source.url(),
         )
     });
-    let bridge = installation.bridge(BRIDGE).start().await;
+    let bridge = installation.bridge(PROGRAM).start().await;
     wait_until("the exclusive session is connected", TIMEOUT, || {
         bridge.stderr().contains("session_admitted")
     })

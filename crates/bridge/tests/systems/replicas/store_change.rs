@@ -9,7 +9,8 @@ use bridge_testkit::{
 };
 use serde_json::Value;
 
-use crate::replicas::group::{BRIDGE, Group, Reading, TIMEOUT};
+use crate::PROGRAM;
+use crate::replicas::group::{Group, Reading, TIMEOUT};
 
 /// The number of the message that is too large for the destination.
 const LARGE: u64 = 0;
@@ -24,7 +25,7 @@ async fn run(installation: &Installation, line: &str) -> String {
         "DATA" => installation.data_dir(),
         _ => Path::new(word).to_owned(),
     });
-    let output = tokio::process::Command::new(BRIDGE)
+    let output = tokio::process::Command::new(PROGRAM)
         .args(args)
         .output()
         .await
@@ -65,7 +66,7 @@ async fn empty_and_stop(installation: &Installation, bridge: BridgeProcess) {
 /// Step 5.
 async fn start_and_import(installation: &Installation, config: &TestConfig) -> BridgeProcess {
     installation.reconfigure(config);
-    let bridge = installation.bridge(BRIDGE).start().await;
+    let bridge = installation.bridge(PROGRAM).start().await;
     run(installation, "dead-letters import --config CONFIG FILE").await;
     std::fs::remove_file(installation.config_path().with_extension("ndjson")).unwrap();
     bridge
@@ -86,7 +87,7 @@ async fn a_bridge_changes_to_postgresql_and_back_without_a_loss() {
     let installation = Installation::new(&journal);
 
     // The journal has a dead letter and a queue.
-    let bridge = installation.bridge(BRIDGE).start().await;
+    let bridge = installation.bridge(PROGRAM).start().await;
     group.publish([numbered("t", LARGE, 4_096)]).await;
     until(&bridge, "it is a dead letter", |it| it.dead_letters == 1).await;
     group.destination.stop().await;
@@ -96,7 +97,7 @@ async fn a_bridge_changes_to_postgresql_and_back_without_a_loss() {
 
     // An operator who changes the store too early is warned, and can go back.
     installation.reconfigure(&postgres);
-    let bridge = installation.bridge(BRIDGE).start().await;
+    let bridge = installation.bridge(PROGRAM).start().await;
     wait_until("the log says what is left", TIMEOUT, || {
         bridge
             .stderr()
@@ -106,7 +107,7 @@ async fn a_bridge_changes_to_postgresql_and_back_without_a_loss() {
     stop(bridge).await;
     group.restart_destination(&collector, &[]).await;
     installation.reconfigure(&journal);
-    let bridge = installation.bridge(BRIDGE).start().await;
+    let bridge = installation.bridge(PROGRAM).start().await;
     wait_until("the queue arrives", TIMEOUT, || collector.distinct() == 99).await;
 
     empty_and_stop(&installation, bridge).await;

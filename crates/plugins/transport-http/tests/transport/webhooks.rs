@@ -1,0 +1,260 @@
+//! HTTP and strangers: repeated, signed and forged requests, and the headers of publishers.
+
+use std::time::{Duration, Instant};
+
+use bridge_system_tests::transports::{command, holding, receiving};
+use bridge_testkit::systems::{HttpApp, ServerMessage};
+use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
+use bridge_testkit::{PortLease, RawProperty, RawPublish, executable, http, wait_until};
+
+async fn listening(fields: &str) -> (PortLease, ConformanceSetup) {
+    let port = PortLease::take();
+    let session = format!("url: 'http://127.0.0.1:{}', {fields}", port.port());
+    let site = receiving(&session, "['#']", "outbox").await;
+    site.subscribed().await;
+    (port, site)
+}
+
+async fn post(port: &PortLease, headers: &[(&str, &str)], body: &str) -> u16 {
+    let answer = http::request_within(TIMEOUT, port.port(), "POST", "/t", headers, body).await;
+    answer.unwrap().status
+}
+
+#[tokio::test]
+async fn a_key_survives_a_kill_if_and_only_if_its_message_has_settled() {
+    let port = PortLease::take();
+    let session = format!(
+        "url: 'http://127.0.0.1:{}', settle_timeout: 2s",
+        port.port()
+    );
+    let mut site = holding(&session, "['#']").await;
+    site.subscribed().await;
+    site.pause(true).await;
+    let mut subscriber = site.subscriber().await;
+    let send = async |key, body| post(&port, &[("idempotency-key", key)], body).await;
+    assert_eq!(send("a", "1").await, 202);
+    site.kill_and_start().await;
+    assert_eq!([send("a", "1").await, send("a", "other").await], [202, 422]);
+    assert_eq!(send("b", "2").await, 503);
+    site.kill_and_start().await;
+    site.pause(false).await;
+    for (key, body) in [("b", "2"), ("a", "1"), ("c", "3")] {
+        assert_eq!(send(key, body).await, 202);
+    }
+    for payload in ["1", "2", "3"] {
+        assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().payload, payload);
+    }
+}
+
+/// The secret, the body and the signature are the example in the documentation of GitHub.
+#[tokio::test]
+async fn a_source_takes_only_signed_requests() {
+    let (port, site) = listening("signature: { secret: \"It's a Secret to Everybody\" }").await;
+    let mut subscriber = site.subscriber().await;
+    let signed = [(
+        "X-Hub-Signature-256",
+        "sha256=757107ea0eb2509fc211221cce984b8a37570b6d7586c22c46f4379c8b043e17",
+    )];
+    assert_eq!(post(&port, &[], "Hello, World!").await, 401);
+    assert_eq!(post(&port, &signed, "Hello, World?").await, 401);
+    assert_eq!(post(&port, &signed, "Hello, World!").await, 202);
+    let message = ServerMessage::from(subscriber.recv(TIMEOUT).await.unwrap());
+    assert!(
+        message.payload == "Hello, World!" && message.headers.is_empty(),
+        "{message:?}"
+    );
+
+    // The secret is never sent, so it needs no TLS, and it counts as a login.
+    let path = site.installation.config_path();
+    let local = format!("127.0.0.1:{}", port.port());
+    let open = std::fs::read_to_string(&path)
+        .unwrap()
+        .replace(&local, "0.0.0.0:1");
+    let path = path.with_file_name("open.yaml");
+    std::fs::write(&path, open).unwrap();
+    let (succeeded, output) = command(&site, &format!("check {}", path.display())).await;
+    assert!(succeeded && !output.contains("everybody"), "{output}");
+}
+
+#[tokio::test]
+async fn one_bridge_signs_what_another_one_checks_and_a_publisher_cannot_choose_the_id() {
+    let signature = "signature: { secret: whsec_c2VjcmV0, format: standard_webhooks }";
+    let (port, far) = listening(signature).await;
+    let session = format!("url: 'http://127.0.0.1:{}', {signature}", port.port());
+    let near = ConformanceSetup::sending(executable(), &session, "path: t").await;
+    let forged = |_| RawPublish::new("t", "1").with(RawProperty::user("webhook-id", "same"));
+    near.publish((0..2).map(forged)).await;
+    far.until(|ledger| ledger.delivered == 2).await;
+}
+
+#[tokio::test]
+async fn a_web_page_cannot_send_a_message_unless_it_is_allowed() {
+    let (port, site) = listening("allowed_origins: ['https://app.example']").await;
+    let rebound = format!("http://127.0.0.1:{}", port.port());
+    for (name, value, status) in [
+        ("origin", "https://evil.example", 403),
+        ("origin", "https://app.example.evil.example", 403),
+        ("origin", "null", 403),
+        ("origin", &rebound, 403),
+        ("sec-fetch-site", "cross-site", 403),
+        ("origin", "https://app.example", 202),
+        // Another bridge sends the user properties of a message as headers.
+        ("origin", "plant-7", 202),
+        // The `fetch` of Node.js sends this header.
+        ("sec-fetch-mode", "cors", 202),
+    ] {
+        assert_eq!(post(&port, &[(name, value)], "1").await, status, "{value}");
+    }
+    assert_eq!(site.until(|ledger| ledger.delivered >= 3).await.received, 3);
+    assert_eq!(site.bridge.output().matches("origin_refused").count(), 1);
+}
+
+#[tokio::test]
+#[ignore = "long suite: it measures the time of 40 logins"]
+async fn wrong_tokens_are_logged_and_slowed_and_the_right_one_still_works() {
+    let (port, site) = listening("token: the-right-token").await;
+    let began = Instant::now();
+    for _ in 0..40 {
+        assert_eq!(
+            post(&port, &[("authorization", "Bearer a-guess")], "1").await,
+            401
+        );
+    }
+    assert!(
+        began.elapsed() >= Duration::from_secs(1),
+        "{:?}",
+        began.elapsed()
+    );
+    assert_eq!(
+        post(&port, &[("authorization", "Bearer the-right-token")], "1").await,
+        202
+    );
+    let lines = || site.bridge.output().matches("source_login_failed").count();
+    wait_until("the log has the first ones", TIMEOUT, || lines() >= 10).await;
+    assert!(lines() < 12 && !site.bridge.output().contains("a-guess"));
+}
+
+#[tokio::test]
+async fn no_spelling_lets_a_publisher_set_a_header_of_the_session_or_the_binding() {
+    let app = HttpApp::start().await;
+    let session = format!(
+        "url: 'http://127.0.0.1:{}', headers: {{ X-Tenant: ours }}",
+        app.port()
+    );
+    let binding = "headers: { X-Site-Id: ours, X-User: '' }";
+    let site = ConformanceSetup::sending(executable(), &session, binding).await;
+    let names = [
+        "X_Tenant",
+        "x.tenant",
+        "X~Tenant",
+        "X*Site!ID",
+        "X_Site-ID",
+        "X_User",
+        "Content_Length",
+        "Content_Type",
+        "Transfer_Encoding",
+        "X.Forwarded.For",
+        "bridge_message_id",
+        "bridge_topic",
+    ];
+    let message = RawPublish::new("t", "1").with(RawProperty::user("own_name", "kept"));
+    let forge = |message: RawPublish, name| message.with(RawProperty::user(name, "forged"));
+    site.publish([names.into_iter().fold(message, forge)]).await;
+    site.until(|ledger| ledger.delivered == 1).await;
+    let (head, _) = &app.accepted()[0];
+    assert!(
+        head.headers.iter().all(|(_, value)| value != "forged"),
+        "{head:?}"
+    );
+    assert_eq!(
+        ["x-tenant", "x-site-id", "own_name"].map(|name| head.header(name)),
+        [Some("ours"), Some("ours"), Some("kept")]
+    );
+}
+
+#[tokio::test]
+async fn a_token_that_the_server_repeats_with_escapes_is_not_shown() {
+    let app = HttpApp::start().await;
+    app.answer(|head, _| {
+        let echo = head.header("authorization").unwrap().replace('/', "\\/");
+        format!("400 No\n\n{{\"got\":\"{echo}\"}}")
+    });
+    let session = format!(
+        "url: 'http://127.0.0.1:{}', token: hunter/2/hunter",
+        app.port()
+    );
+    let site = ConformanceSetup::sending(executable(), &session, "").await;
+    site.publish([RawPublish::new("t", "1")]).await;
+    site.until(|ledger| ledger.dead_letters == 1).await;
+    let shown = site.api("GET", "dead-letters").await.to_string() + &site.bridge.output();
+    assert!(
+        shown.contains("Bearer •••") && !shown.contains("hunter"),
+        "{shown}"
+    );
+}
+
+#[tokio::test]
+async fn check_connect_fails_for_a_server_of_another_protocol() {
+    let broker = bridge_testkit::Mosquitto::builder().start().await;
+    for scheme in ["http", "redis"] {
+        let session = format!(
+            "url: '{scheme}://127.0.0.1:{}', answer_timeout: 2s",
+            broker.port()
+        );
+        let site = ConformanceSetup::sending(executable(), &session, "").await;
+        let (succeeded, output) = command(&site, "check --connect").await;
+        assert!(!succeeded, "{output}");
+    }
+}
+
+#[tokio::test]
+async fn a_compressed_body_arrives_decoded_and_cannot_exceed_the_limit() {
+    use std::io::Read as _;
+
+    use flate2::read::{DeflateEncoder, GzEncoder, ZlibEncoder};
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
+    let (port, site) = listening("max_body_size: 4 KiB").await;
+    let mut subscriber = site.subscriber().await;
+    let (level, text, bomb) = (
+        flate2::Compression::best(),
+        &b"21.5"[..],
+        vec![b' '; 1 << 20],
+    );
+    let bodies: [(_, Box<dyn std::io::Read>, _); 7] = [
+        ("gzip", Box::new(GzEncoder::new(&bomb[..], level)), "413"),
+        ("gzip", Box::new(text), "400"),
+        ("br", Box::new(text), "415"),
+        ("GZIP", Box::new(GzEncoder::new(text, level)), "202"),
+        ("deflate", Box::new(ZlibEncoder::new(text, level)), "202"),
+        ("deflate", Box::new(DeflateEncoder::new(text, level)), "202"),
+        ("identity", Box::new(text), "202"),
+    ];
+    for (coding, mut encoder, status) in bodies {
+        let (mut body, mut answer) = (Vec::new(), String::new());
+        encoder.read_to_end(&mut body).unwrap();
+        let head = format!(
+            "POST /t HTTP/1.1\r\nhost: x\r\nconnection: close\r\ncontent-encoding: {coding}\r\ncontent-length: {}\r\n\r\n",
+            body.len()
+        );
+        let mut stream = tokio::net::TcpStream::connect(("127.0.0.1", port.port()))
+            .await
+            .unwrap();
+        stream
+            .write_all(&[head.as_bytes(), &body].concat())
+            .await
+            .unwrap();
+        stream.read_to_string(&mut answer).await.unwrap();
+        assert!(
+            answer.starts_with(&format!("HTTP/1.1 {status}")),
+            "{coding}: {answer}"
+        );
+        if status == "202" {
+            let message = ServerMessage::from(subscriber.recv(TIMEOUT).await.unwrap());
+            assert!(
+                message.payload == "21.5" && message.headers.is_empty(),
+                "{message:?}"
+            );
+        }
+    }
+}

@@ -1,0 +1,11 @@
+//! The executable with PostgreSQL.
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    clippy::indexing_slicing,
+    reason = "a failed unwrap or index fails the test"
+)]
+
+mod postgres;
+mod postgres_load;

@@ -1,0 +1,12 @@
+//! The executable with Redis.
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    clippy::indexing_slicing,
+    reason = "a failed unwrap or index fails the test"
+)]
+
+mod redis;
+mod redis_failover;
+mod redis_pubsub;
