@@ -27,7 +27,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::sync::Arc;
 
-use bridge_core::{BindingKey, MessageId, Timestamp};
+use bridge_core::{BindingKey, BoxFuture, MessageId, Timestamp};
 use parking_lot::MutexGuard;
 use tokio_util::sync::CancellationToken;
 
@@ -243,7 +243,8 @@ impl ControlShared {
         work: impl Future<Output = JobState> + Send + 'static,
     ) {
         let shared = self.clone();
-        self.runtime.tasks.spawn(async move {
+        let work: BoxFuture<'static, _> = Box::pin(work);
+        let ending: BoxFuture<'static, ()> = Box::pin(async move {
             let state = tokio::spawn(work).await.unwrap_or_else(|failure| {
                 JobState::Failed(ControlError::Failed(failure.to_string()))
             });
@@ -255,6 +256,7 @@ impl ControlShared {
             });
             observer.ended(&job);
         });
+        self.runtime.tasks.spawn(ending);
     }
 
     /// Reports that nothing moves at a binding. A binding that was already held up keeps its first time.

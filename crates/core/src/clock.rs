@@ -4,6 +4,7 @@ mod jumps;
 
 use std::fmt;
 use std::future::poll_fn;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -84,15 +85,17 @@ pub trait Clock: Send + Sync + fmt::Debug + 'static {
 }
 
 /// Wraps `work` so that it pauses while a simulation halts the process that uses `clock`.
-pub fn process_task<F: Future>(
+///
+/// All results have one type, so tokio's code for a task is compiled once and not for each caller.
+pub fn process_task<'a, T: 'a>(
     clock: Arc<dyn Clock>,
-    work: F,
-) -> impl Future<Output = F::Output> + use<F> {
+    work: impl Future<Output = T> + Send + 'a,
+) -> Pin<Box<dyn Future<Output = T> + Send + 'a>> {
     let mut work = Box::pin(work);
-    poll_fn(move |cx| {
+    Box::pin(poll_fn(move |cx| {
         ready!(clock.poll_running(cx));
         work.as_mut().poll(cx)
-    })
+    }))
 }
 
 /// The machine's own clocks.

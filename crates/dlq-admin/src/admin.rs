@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use axum::Router;
 use bridge_control::Control;
-use bridge_core::Clock;
+use bridge_core::{BoxFuture, Clock};
 use bridge_net::http::ServerLimits;
 use bridge_net::keys::{Reload, ServerCertificate};
 use futures_util::future::{OptionFuture, join};
@@ -116,44 +116,46 @@ impl Admin {
     }
 
     /// Answers requests until `stop` is cancelled, and then until running requests have ended.
-    pub async fn serve(
+    pub fn serve(
         self,
         bridge: Arc<dyn ManagedBridge>,
         control: Control,
         stop: CancellationToken,
-    ) {
-        let app = Arc::new(AppState::new(bridge, control, self.auth, self.clock));
-        let watching = watch(app.clone(), self.certificates.clone());
-        let on_network = self.listener.map(|listener| {
-            let routes: Router = guard::with_login(api::routes().merge(page::routes()), &app);
-            serve(listener, self.certificates, routes, LIMITS, stop.clone())
-        });
-        let on_socket = self.socket.map(|(socket, messages)| {
-            let routes = api::routes().merge(monitor::routes(app.bridge.clone(), messages));
-            let app = &app;
-            socket.serve(
-                move |who| guard::without_login(routes.clone(), app, who),
-                stop.clone(),
-                GRACE,
-            )
-        });
-        let serving = join(
-            OptionFuture::from(on_network),
-            OptionFuture::from(on_socket),
-        );
-        tokio::select! {
-            _ = serving => {}
-            () = watching => {}
-            () = replicas::synchronize(&app) => {}
-        }
-        if timeout(CHANGES_TIMEOUT, app.end()).await.is_err() {
-            let changes = app.changes.len();
-            warn!(
-                event = "requests_cut_off",
-                acts = changes,
-                "some changes did not end in time and were cut off"
+    ) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let app = Arc::new(AppState::new(bridge, control, self.auth, self.clock));
+            let watching = watch(app.clone(), self.certificates.clone());
+            let on_network = self.listener.map(|listener| {
+                let routes: Router = guard::with_login(api::routes().merge(page::routes()), &app);
+                serve(listener, self.certificates, routes, LIMITS, stop.clone())
+            });
+            let on_socket = self.socket.map(|(socket, messages)| {
+                let routes = api::routes().merge(monitor::routes(app.bridge.clone(), messages));
+                let app = &app;
+                socket.serve(
+                    move |who| guard::without_login(routes.clone(), app, who),
+                    stop.clone(),
+                    GRACE,
+                )
+            });
+            let serving = join(
+                OptionFuture::from(on_network),
+                OptionFuture::from(on_socket),
             );
-        }
+            tokio::select! {
+                _ = serving => {}
+                () = watching => {}
+                () = replicas::synchronize(&app) => {}
+            }
+            if timeout(CHANGES_TIMEOUT, app.end()).await.is_err() {
+                let changes = app.changes.len();
+                warn!(
+                    event = "requests_cut_off",
+                    acts = changes,
+                    "some changes did not end in time and were cut off"
+                );
+            }
+        })
     }
 }
 

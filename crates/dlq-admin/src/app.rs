@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_control::Control;
-use bridge_core::Clock;
+use bridge_core::{BoxFuture, Clock};
 use bridge_runtime::Trail;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Semaphore;
@@ -121,6 +121,7 @@ impl AppState {
         &self,
         act: impl Future<Output = Result<T, Problem>> + Send + 'static,
     ) -> Result<T, Problem> {
+        let act: BoxFuture<'static, _> = Box::pin(act);
         let result = self.changes.spawn(act).await;
         // If this fails, the trail logs it and tries again. The change is made anyway.
         self.auditor.flush().await;

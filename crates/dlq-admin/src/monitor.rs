@@ -12,6 +12,7 @@ use axum::extract::{RawQuery, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use bridge_core::BoxFuture;
 use bridge_core::escape::escape;
 use bridge_net::http::ServerLimits;
 use bridge_runtime::{Condition, ConditionType, Severity};
@@ -73,14 +74,17 @@ impl Monitor {
     }
 
     /// Answers requests until `stop` is cancelled, and then until running requests have ended.
-    pub async fn serve(
+    pub fn serve(
         self,
         bridge: Arc<dyn ManagedBridge>,
         messages: Handle,
         stop: CancellationToken,
-    ) {
-        let routes = routes(bridge, messages).fallback(|| async { (StatusCode::NOT_FOUND, PATHS) });
-        serve(self.0, None, routes, LIMITS, stop).await;
+    ) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let routes =
+                routes(bridge, messages).fallback(|| async { (StatusCode::NOT_FOUND, PATHS) });
+            serve(self.0, None, routes, LIMITS, stop).await;
+        })
     }
 }
 

@@ -126,27 +126,33 @@ impl Service {
     /// # Errors
     /// The change needs a restart or a confirmation, and nothing has changed. Or a route names a
     /// session that the configuration does not have.
-    pub async fn reload(&mut self, config: Config, force: bool) -> Result<ReloadPlan, ReloadError> {
-        let config = if self.observer.config().is_leaving {
-            leaving(&config)
-        } else {
-            config
-        };
-        let plan = self.observer.plan_for(&config, ConfigDiff::between).await;
-        if !plan.restart.is_empty() {
-            return Err(ReloadError::NeedsRestart(plan.restart));
-        }
-        if !force && !plan.refusals.is_empty() {
-            return Err(ReloadError::Refused(plan.refusals));
-        }
-        if plan.changes.is_empty() {
-            // A value may have moved into a variable, which `plan` may read from now on.
-            self.observer.set_config(&config, &self.sessions);
-            return Ok(plan);
-        }
-        let applied = self.apply(&config).await;
-        applied.map_err(|failure| ReloadError::Invalid(vec![failure.with_sources()]))?;
-        Ok(plan)
+    pub fn reload(
+        &mut self,
+        config: Config,
+        force: bool,
+    ) -> BoxFuture<'_, Result<ReloadPlan, ReloadError>> {
+        Box::pin(async move {
+            let config = if self.observer.config().is_leaving {
+                leaving(&config)
+            } else {
+                config
+            };
+            let plan = self.observer.plan_for(&config, ConfigDiff::between).await;
+            if !plan.restart.is_empty() {
+                return Err(ReloadError::NeedsRestart(plan.restart));
+            }
+            if !force && !plan.refusals.is_empty() {
+                return Err(ReloadError::Refused(plan.refusals));
+            }
+            if plan.changes.is_empty() {
+                // A value may have moved into a variable, which `plan` may read from now on.
+                self.observer.set_config(&config, &self.sessions);
+                return Ok(plan);
+            }
+            let applied = self.apply(&config).await;
+            applied.map_err(|failure| ReloadError::Invalid(vec![failure.with_sources()]))?;
+            Ok(plan)
+        })
     }
 
     async fn apply(&mut self, config: &Config) -> Result<(), ServiceError> {
@@ -270,41 +276,43 @@ impl Service {
     ///
     /// # Errors
     /// The store could not be flushed or closed. The sources keep what was not written.
-    pub async fn shutdown(self) -> Result<ShutdownReport, ServiceError> {
-        let drain_timeout = self.observer.config().drain_timeout;
-        self.observer.set_stopping();
-        drop(self.drains);
-        if let Some(checkpoints) = self.checkpoints {
-            checkpoints.stop().await;
-        }
-        let stopped = self.runtime.shutdown(drain_timeout).await;
-        drop((self.controller, self.background));
-        OptionFuture::from(self.storage.replica().map(Replica::hand_over)).await;
-        if let Some(lease) = &self.lease {
-            lease.release().await;
-        }
-        if let Some(traces) = self.traces {
-            traces.await;
-        }
-        for listener in self.listeners {
-            listener.stop().await;
-        }
-        let closing = async {
-            // The store has the lock of the data folder, so it closes last.
-            let closed = self.folder_writers.close().await;
-            self.storage.close().await;
-            closed
-        };
-        let closed = timeout(CLOSE_TIMEOUT, closing).await;
-        let stopped = stopped.map_err(ServiceError::Flush)?;
-        closed.map_err(|_| ServiceError::CloseTimeout(CLOSE_TIMEOUT))??;
-        info!(
-            event = "stopped",
-            unsettled = stopped.unsettled,
-            queued = stopped.queued,
-            "the bridge has stopped"
-        );
-        Ok(stopped)
+    pub fn shutdown(self) -> BoxFuture<'static, Result<ShutdownReport, ServiceError>> {
+        Box::pin(async move {
+            let drain_timeout = self.observer.config().drain_timeout;
+            self.observer.set_stopping();
+            drop(self.drains);
+            if let Some(checkpoints) = self.checkpoints {
+                checkpoints.stop().await;
+            }
+            let stopped = self.runtime.shutdown(drain_timeout).await;
+            drop((self.controller, self.background));
+            OptionFuture::from(self.storage.replica().map(Replica::hand_over)).await;
+            if let Some(lease) = &self.lease {
+                lease.release().await;
+            }
+            if let Some(traces) = self.traces {
+                traces.await;
+            }
+            for listener in self.listeners {
+                listener.stop().await;
+            }
+            let closing = async {
+                // The store has the lock of the data folder, so it closes last.
+                let closed = self.folder_writers.close().await;
+                self.storage.close().await;
+                closed
+            };
+            let closed = timeout(CLOSE_TIMEOUT, closing).await;
+            let stopped = stopped.map_err(ServiceError::Flush)?;
+            closed.map_err(|_| ServiceError::CloseTimeout(CLOSE_TIMEOUT))??;
+            info!(
+                event = "stopped",
+                unsettled = stopped.unsettled,
+                queued = stopped.queued,
+                "the bridge has stopped"
+            );
+            Ok(stopped)
+        })
     }
 }
 

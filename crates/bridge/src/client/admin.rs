@@ -1,9 +1,11 @@
 //! Sends the typed calls of the admin API, and reads their responses.
 
 use std::process::ExitCode;
+use std::time::Duration;
 
 use anyhow::Context as _;
 use bridge_dlq_admin::client::{Body, Call, JsonLines};
+use futures_util::future::LocalBoxFuture;
 use hyper::Method;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -33,7 +35,12 @@ impl AdminClient {
 
     /// Sends a call, and returns its response.
     pub(crate) async fn call<T: DeserializeOwned>(&self, call: Call<T>) -> Result<T, ClientError> {
-        self.decode(&self.send(call).await?.body)
+        self.decode(
+            &self
+                .send(&call.path, call.body, call.extra_time)
+                .await?
+                .body,
+        )
     }
 
     /// Sends a call, and prints its response: unchanged with `json`, else as the text of `render`.
@@ -44,7 +51,7 @@ impl AdminClient {
         json: bool,
         render: impl FnOnce(T) -> R,
     ) -> anyhow::Result<ExitCode> {
-        let response = self.send(call).await?;
+        let response = self.send(&call.path, call.body, call.extra_time).await?;
         if json {
             output::print_json(&response.body)?;
         } else {
@@ -82,9 +89,13 @@ impl AdminClient {
         self.http.decode(value)
     }
 
-    async fn send<T>(&self, call: Call<T>) -> Result<ApiResponse, ClientError> {
-        let (path, extra_time) = (&call.path, call.extra_time);
-        match call.body {
+    async fn send(
+        &self,
+        path: &str,
+        body: Body,
+        extra_time: Duration,
+    ) -> Result<ApiResponse, ClientError> {
+        match body {
             Body::None => self.http.get(path).await,
             Body::Json(body) => self.http.post(path, &body, extra_time).await,
             Body::Ndjson(lines) => {
@@ -98,6 +109,8 @@ impl AdminClient {
 
 /// Runs the requests of one command on this thread.
 pub(crate) fn block_on<T>(requests: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
+    // With one type for all commands, tokio's code is compiled once.
+    let requests: LocalBoxFuture<'_, _> = Box::pin(requests);
     let mut runtime = tokio::runtime::Builder::new_current_thread();
     runtime
         .enable_all()

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -30,7 +31,7 @@ impl ListenerTask {
         Self {
             name,
             grace,
-            task: runtime.spawn(serve(stop.clone())),
+            task: runtime.spawn(serve(stop.clone()).boxed()),
             stop,
         }
     }

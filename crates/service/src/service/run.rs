@@ -3,6 +3,7 @@
 use std::pin::pin;
 
 use bridge_config::{ConfigErrors, Warning};
+use bridge_core::BoxFuture;
 use bridge_dlq_admin::ReloadError;
 use bridge_dlq_admin::types::QueueFate;
 use bridge_runtime::ShutdownReport;
@@ -74,47 +75,53 @@ impl Service {
     }
 
     /// Reloads, and records who asked for it.
-    async fn reload_for(&mut self, file: &ConfigFile, cause: ReloadCause) {
-        let content = match &cause {
-            ReloadCause::ChangedFile(content) | ReloadCause::Retry(content) => {
-                Some(content.clone())
+    fn reload_for<'a>(&'a mut self, file: &'a ConfigFile, cause: ReloadCause) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            let content = match &cause {
+                ReloadCause::ChangedFile(content) | ReloadCause::Retry(content) => {
+                    Some(content.clone())
+                }
+                ReloadCause::Signal | ReloadCause::Call { .. } => None,
+            };
+            let began = Instant::now();
+            let Some(loaded) = load(file, content).await else {
+                return;
+            };
+            // The log and the trail have the first refusal.
+            if let (ReloadCause::Retry(_), Ok((config, _))) = (&cause, &loaded) {
+                let plan = self.observer().plan_for(config, ConfigDiff::between).await;
+                if !plan.refusals.is_empty() {
+                    return file.still_refused(plan.refusals, began.elapsed());
+                }
             }
-            ReloadCause::Signal | ReloadCause::Call { .. } => None,
-        };
-        let began = Instant::now();
-        let Some(loaded) = load(file, content).await else {
-            return;
-        };
-        // The log and the trail have the first refusal.
-        if let (ReloadCause::Retry(_), Ok((config, _))) = (&cause, &loaded) {
-            let plan = self.observer().plan_for(config, ConfigDiff::between).await;
-            if !plan.refusals.is_empty() {
-                return file.still_refused(plan.refusals, began.elapsed());
+            // These names have a space, so no token can have them.
+            let (name, via) = match cause {
+                ReloadCause::Signal => ("a signal", "SIGHUP"),
+                ReloadCause::ChangedFile(_) | ReloadCause::Retry(_) => {
+                    ("a changed file", "the configuration file")
+                }
+                ReloadCause::Call { force, caller } => {
+                    // The caller may have stopped waiting for the answer.
+                    return drop(
+                        caller.send(file.record(self.reload_file(file, loaded, force).await)),
+                    );
+                }
+            };
+            let actor = Actor {
+                name: name.to_owned(),
+                via: via.to_owned(),
+                role: None,
+                peer: None,
+                offline: false,
+            };
+            let record = self.auditor().record(actor, "reload", "configuration");
+            match record.begin().await {
+                Ok(mut act) => {
+                    act.reloaded(&file.record(self.reload_file(file, loaded, false).await));
+                }
+                Err(refusal) => file.refuse(refusal.to_string()),
             }
-        }
-        // These names have a space, so no token can have them.
-        let (name, via) = match cause {
-            ReloadCause::Signal => ("a signal", "SIGHUP"),
-            ReloadCause::ChangedFile(_) | ReloadCause::Retry(_) => {
-                ("a changed file", "the configuration file")
-            }
-            ReloadCause::Call { force, caller } => {
-                // The caller may have stopped waiting for the answer.
-                return drop(caller.send(file.record(self.reload_file(file, loaded, force).await)));
-            }
-        };
-        let actor = Actor {
-            name: name.to_owned(),
-            via: via.to_owned(),
-            role: None,
-            peer: None,
-            offline: false,
-        };
-        let record = self.auditor().record(actor, "reload", "configuration");
-        match record.begin().await {
-            Ok(mut act) => act.reloaded(&file.record(self.reload_file(file, loaded, false).await)),
-            Err(refusal) => file.refuse(refusal.to_string()),
-        }
+        })
     }
 
     /// Applies the changes of a file that was just read.

@@ -13,7 +13,7 @@ use bridge_files::StateFolder;
 use bridge_runtime::{QueueRecorder, Runtime, RuntimeParts};
 use bridge_trail::Trail;
 use bridge_transport_kit::Suffix;
-use futures_util::future::OptionFuture;
+use futures_util::future::{LocalBoxFuture, OptionFuture};
 use tokio::runtime::Handle;
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{Instant, sleep, timeout};
@@ -70,36 +70,44 @@ impl Service {
     ///
     /// # Errors
     /// A port is in use, or the data folder cannot be used. The bridge has accepted no message then.
-    pub async fn start(config: Config, mut environment: Environment) -> Result<Self, ServiceError> {
-        if let Some(file) = &environment.file {
-            environment.registry = file.registry().clone();
-        }
-        let time = ServiceClock::open(&config, &environment).await?;
-        let lease = Lease::new(&config, environment.lease_store.clone(), &time.clock)?;
-        let lease = lease.map(Arc::new);
-        let started = async {
-            let context = StoreContext {
-                config: &config,
-                clock: &time.clock,
-                on_idle: environment.on_idle,
-                lease: &|| Some(lease.as_ref()?.start()),
+    pub fn start(
+        config: Config,
+        mut environment: Environment,
+    ) -> LocalBoxFuture<'static, Result<Self, ServiceError>> {
+        Box::pin(async move {
+            if let Some(file) = &environment.file {
+                environment.registry = file.registry().clone();
+            }
+            let time = ServiceClock::open(&config, &environment).await?;
+            let lease = Lease::new(&config, environment.lease_store.clone(), &time.clock)?;
+            let lease = lease.map(Arc::new);
+            let started = async {
+                let context = StoreContext {
+                    config: &config,
+                    clock: &time.clock,
+                    on_idle: environment.on_idle,
+                    lease: &|| Some(lease.as_ref()?.start()),
+                };
+                let storage = environment.registry.store(&config)?.open(&context).await?;
+                let start =
+                    Self::start_on(storage.clone(), &config, environment, &time, lease.clone());
+                let started = Box::pin(start).await;
+                if started.is_err() {
+                    OptionFuture::from(storage.replica().map(Replica::hand_over)).await;
+                    // The error of the start says more than a store that does not close.
+                    let _ = timeout(CLOSE_TIMEOUT, storage.close()).await;
+                }
+                started
             };
-            let storage = environment.registry.store(&config)?.open(&context).await?;
-            let start = Self::start_on(storage.clone(), &config, environment, &time, lease.clone());
-            let started = Box::pin(start).await;
-            if started.is_err() {
-                OptionFuture::from(storage.replica().map(Replica::hand_over)).await;
-                // The error of the start says more than a store that does not close.
-                let _ = timeout(CLOSE_TIMEOUT, storage.close()).await;
+            let started = started.await;
+            // Otherwise a replica that fails at each start would keep the others on standby.
+            if started.is_err()
+                && let Some(lease) = lease
+            {
+                lease.release().await;
             }
             started
-        };
-        let started = started.await;
-        // Otherwise a replica that fails at each start would keep the others on standby.
-        if let (Err(_), Some(lease)) = (&started, lease) {
-            lease.release().await;
-        }
-        started
+        })
     }
 
     /// The part of the start that needs the open store.

@@ -14,6 +14,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bridge_core::BoxFuture;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
@@ -88,31 +89,37 @@ impl TcpDialer {
     ///
     /// # Errors
     /// If a file of `target` cannot be used, or if a step fails or does not end in time.
-    pub async fn dial(&self, target: DialTarget<'_>) -> Result<MaybeTlsStream, DialError> {
-        let deadline = Deadline::after(target.timeout, &DialTimings::default());
-        let login = target.proxy.and_then(|proxy| proxy.credentials.as_ref());
-        let password = match login {
-            Some((_, password)) => Some(
-                deadline
-                    .run("reading the keys", async {
-                        Ok::<_, DialError>(password.read().await?)
-                    })
-                    .await?,
-            ),
-            None => None,
-        };
-        let proxy = target.proxy.map(|proxy| (proxy, password.as_ref()));
-        let socket = connect(target.address, proxy, &self.resolver, &deadline, |tcp| tcp).await?;
-        let Some(tls) = target.tls else {
-            return Ok(Either::Left(socket));
-        };
-        let reading = async { Ok::<_, DialError>(self.tls_config(tls).await?) };
-        let config = deadline.run("reading the keys", reading).await?;
-        let stream = encrypt(socket, &target.address.host, tls, config, &deadline).await;
-        if matches!(stream, Err(DialError::UnknownIssuer)) {
-            self.reload_trust_store();
-        }
-        stream.map(Either::Right)
+    pub fn dial<'a>(
+        &'a self,
+        target: DialTarget<'a>,
+    ) -> BoxFuture<'a, Result<MaybeTlsStream, DialError>> {
+        Box::pin(async move {
+            let deadline = Deadline::after(target.timeout, &DialTimings::default());
+            let login = target.proxy.and_then(|proxy| proxy.credentials.as_ref());
+            let password = match login {
+                Some((_, password)) => Some(
+                    deadline
+                        .run("reading the keys", async {
+                            Ok::<_, DialError>(password.read().await?)
+                        })
+                        .await?,
+                ),
+                None => None,
+            };
+            let proxy = target.proxy.map(|proxy| (proxy, password.as_ref()));
+            let socket =
+                connect(target.address, proxy, &self.resolver, &deadline, |tcp| tcp).await?;
+            let Some(tls) = target.tls else {
+                return Ok(Either::Left(socket));
+            };
+            let reading = async { Ok::<_, DialError>(self.tls_config(tls).await?) };
+            let config = deadline.run("reading the keys", reading).await?;
+            let stream = encrypt(socket, &target.address.host, tls, config, &deadline).await;
+            if matches!(stream, Err(DialError::UnknownIssuer)) {
+                self.reload_trust_store();
+            }
+            stream.map(Either::Right)
+        })
     }
 
     /// The configuration for `tls`. It is built again only when its files have changed, so the

@@ -75,84 +75,86 @@ impl Connector {
     ///
     /// # Errors
     /// No host can be reached and written to in time, or the login is refused.
-    pub async fn connect(
-        &self,
+    pub fn connect<'a>(
+        &'a self,
         within: Duration,
-        prepare: &dyn Prepare,
-    ) -> Result<Connection, ConnectError> {
-        let (password, tls) = (
-            read_password(&self.settings.password).await?,
-            self.tls().await?,
-        );
-        let mut hosts = self.settings.each_host();
-        let count = hosts.len();
-        let timelines = &self.settings.timelines;
-        if count > 1 {
-            timelines.monitor(hosts.clone(), |host, reporter| {
-                // The task must not keep `timelines`, which ends the task when it is dropped.
-                let mut settings = self.settings.clone();
-                settings.timelines = KnownTimelines::default();
-                tokio::spawn(monitor(Self::new(settings), host, reporter))
-            });
-        }
-        let begin = self.begin_with.load(Ordering::Relaxed) % count.max(1);
-        hosts.rotate_left(begin);
-        let share = match u32::try_from(hosts.len()) {
-            Ok(several @ 2..) => within / several,
-            _ => Duration::MAX,
-        };
-        let mut failed = None;
-        for (step, mut host) in hosts.into_iter().enumerate() {
-            // Store this before the attempt: if the caller gives up, the code after the attempt
-            // does not run.
-            self.begin_with
-                .store((begin + step + 1) % count, Ordering::Relaxed);
-            let position = (begin + step) % count;
-            let generation = self
-                .settings
-                .heartbeats
-                .generation(position, &self.settings);
-            let target = PingedHost {
-                connector: Self::new(self.settings.clone()),
-                host: host.clone(),
-            };
-            if let Some(password) = &password {
-                host.password(password.expose());
+        prepare: &'a dyn Prepare,
+    ) -> BoxFuture<'a, Result<Connection, ConnectError>> {
+        Box::pin(async move {
+            let (password, tls) = (
+                read_password(&self.settings.password).await?,
+                self.tls().await?,
+            );
+            let mut hosts = self.settings.each_host();
+            let count = hosts.len();
+            let timelines = &self.settings.timelines;
+            if count > 1 {
+                timelines.monitor(hosts.clone(), |host, reporter| {
+                    // The task must not keep `timelines`, which ends the task when it is dropped.
+                    let mut settings = self.settings.clone();
+                    settings.timelines = KnownTimelines::default();
+                    tokio::spawn(monitor(Self::new(settings), host, reporter))
+                });
             }
-            let host = tagged(host, generation.tag());
-            let opening = async {
-                let connection = tokio::select! {
-                    opened = self.open_host(host, tls.as_ref(), within, share) => opened?,
-                    () = generation.ended() => return Err(ConnectError::Unreachable {
-                        why: "the connections to the database have fallen silent".to_owned(),
-                    }),
+            let begin = self.begin_with.load(Ordering::Relaxed) % count.max(1);
+            hosts.rotate_left(begin);
+            let share = match u32::try_from(hosts.len()) {
+                Ok(several @ 2..) => within / several,
+                _ => Duration::MAX,
+            };
+            let mut failed = None;
+            for (step, mut host) in hosts.into_iter().enumerate() {
+                // Store this before the attempt: if the caller gives up, the code after the attempt
+                // does not run.
+                self.begin_with
+                    .store((begin + step + 1) % count, Ordering::Relaxed);
+                let position = (begin + step) % count;
+                let generation = self
+                    .settings
+                    .heartbeats
+                    .generation(position, &self.settings);
+                let target = PingedHost {
+                    connector: Self::new(self.settings.clone()),
+                    host: host.clone(),
                 };
-                let pings = generation.keep_pinging(target);
-                let mut connection = connection.in_generation(generation, pings);
-                connection.track_timeline(timelines).await?;
-                timelines.all_asked().await;
-                connection.check_timeline()?;
-                prepare.prepare(&connection).await?;
-                Ok(connection)
-            };
-            match tokio::time::timeout(share, opening).await {
-                Ok(Ok(connection)) => {
-                    self.begin_with.store(position, Ordering::Relaxed);
-                    return Ok(connection);
+                if let Some(password) = &password {
+                    host.password(password.expose());
                 }
-                // Prefer an error that a person has to correct over the timeout of another host.
-                Ok(Err(failure)) if !matches!(failed, Some(ConnectError::Unusable { .. })) => {
-                    failed = Some(failure);
-                }
-                Ok(Err(_)) => {}
-                Err(_) => {
-                    failed.get_or_insert(ConnectError::TimedOut { after: share });
+                let host = tagged(host, generation.tag());
+                let opening = async {
+                    let connection = tokio::select! {
+                        opened = self.open_host(host, tls.as_ref(), within, share) => opened?,
+                        () = generation.ended() => return Err(ConnectError::Unreachable {
+                            why: "the connections to the database have fallen silent".to_owned(),
+                        }),
+                    };
+                    let pings = generation.keep_pinging(target);
+                    let mut connection = connection.in_generation(generation, pings);
+                    connection.track_timeline(timelines).await?;
+                    timelines.all_asked().await;
+                    connection.check_timeline()?;
+                    prepare.prepare(&connection).await?;
+                    Ok(connection)
+                };
+                match tokio::time::timeout(share, opening).await {
+                    Ok(Ok(connection)) => {
+                        self.begin_with.store(position, Ordering::Relaxed);
+                        return Ok(connection);
+                    }
+                    // Prefer an error that a person has to correct over the timeout of another host.
+                    Ok(Err(failure)) if !matches!(failed, Some(ConnectError::Unusable { .. })) => {
+                        failed = Some(failure);
+                    }
+                    Ok(Err(_)) => {}
+                    Err(_) => {
+                        failed.get_or_insert(ConnectError::TimedOut { after: share });
+                    }
                 }
             }
-        }
-        Err(failed.unwrap_or(ConnectError::Unreachable {
-            why: "the URL has no host".to_owned(),
-        }))
+            Err(failed.unwrap_or(ConnectError::Unreachable {
+                why: "the URL has no host".to_owned(),
+            }))
+        })
     }
 
     /// Opens a connection that only observes `host`.
@@ -178,41 +180,43 @@ impl Connector {
     /// Connects to the one host of `config`, whose addresses divide the time `share`. The library
     /// would look the name up in tokio's pool, where a DNS server that hangs blocks others. And it
     /// would wait for ever at an address that accepts the connection, but does not answer.
-    async fn open_host(
-        &self,
+    fn open_host<'a>(
+        &'a self,
         config: Config,
-        tls: Option<&MakeRustlsConnect>,
+        tls: Option<&'a MakeRustlsConnect>,
         within: Duration,
         share: Duration,
-    ) -> Result<Connection, ConnectError> {
-        let ([Host::Tcp(host)], []) = (config.get_hosts(), config.get_hostaddrs()) else {
-            return self.open(config, tls.cloned(), within).await;
-        };
-        let address = Address {
-            host: host.clone(),
-            port: 0,
-        };
-        let found = self.dialer.resolver().resolve(&address).await;
-        let found = found.map_err(|error| ConnectError::Unreachable {
-            why: error.to_string(),
-        })?;
-        let each = match u32::try_from(found.len()) {
-            Ok(several @ 2..) => within.min(share) / several,
-            _ => Duration::MAX,
-        };
-        let mut failed = ConnectError::TimedOut { after: each };
-        for at in found {
-            let mut config = config.clone();
-            config.hostaddr(at.ip());
-            match tokio::time::timeout(each, self.open(config, tls.cloned(), within)).await {
-                Ok(Ok(connection)) => return Ok(connection),
-                Ok(Err(error)) if !matches!(failed, ConnectError::Unusable { .. }) => {
-                    failed = error;
+    ) -> BoxFuture<'a, Result<Connection, ConnectError>> {
+        Box::pin(async move {
+            let ([Host::Tcp(host)], []) = (config.get_hosts(), config.get_hostaddrs()) else {
+                return self.open(config, tls.cloned(), within).await;
+            };
+            let address = Address {
+                host: host.clone(),
+                port: 0,
+            };
+            let found = self.dialer.resolver().resolve(&address).await;
+            let found = found.map_err(|error| ConnectError::Unreachable {
+                why: error.to_string(),
+            })?;
+            let each = match u32::try_from(found.len()) {
+                Ok(several @ 2..) => within.min(share) / several,
+                _ => Duration::MAX,
+            };
+            let mut failed = ConnectError::TimedOut { after: each };
+            for at in found {
+                let mut config = config.clone();
+                config.hostaddr(at.ip());
+                match tokio::time::timeout(each, self.open(config, tls.cloned(), within)).await {
+                    Ok(Ok(connection)) => return Ok(connection),
+                    Ok(Err(error)) if !matches!(failed, ConnectError::Unusable { .. }) => {
+                        failed = error;
+                    }
+                    Ok(Err(_)) | Err(_) => {}
                 }
-                Ok(Err(_)) | Err(_) => {}
             }
-        }
-        Err(failed)
+            Err(failed)
+        })
     }
 
     async fn open(

@@ -4,6 +4,7 @@ use std::error::Error as _;
 use std::io;
 use std::time::Duration;
 
+use bridge_core::BoxFuture;
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
@@ -53,11 +54,16 @@ impl HttpConnection {
     ///
     /// # Errors
     /// Those of [`TcpDialer::dial`].
-    pub async fn open(dialer: &TcpDialer, target: DialTarget<'_>) -> Result<Self, HttpError> {
-        let address = target.address.to_string();
-        let default_port = if target.tls.is_some() { ":443" } else { ":80" };
-        let host = address.strip_suffix(default_port).unwrap_or(&address);
-        Self::over(dialer.dial(target).await?, host).await
+    pub fn open<'a>(
+        dialer: &'a TcpDialer,
+        target: DialTarget<'a>,
+    ) -> BoxFuture<'a, Result<Self, HttpError>> {
+        Box::pin(async move {
+            let address = target.address.to_string();
+            let default_port = if target.tls.is_some() { ":443" } else { ":80" };
+            let host = address.strip_suffix(default_port).unwrap_or(&address);
+            Self::over(dialer.dial(target).await?, host).await
+        })
     }
 
     /// Speaks HTTP over a stream that is already open. `host` is for the header `Host`.
@@ -88,23 +94,25 @@ impl HttpConnection {
     ///
     /// # Errors
     /// If the timeout passes, the connection ends, or the response is not HTTP.
-    pub async fn send(
+    pub fn send(
         &mut self,
         mut request: Request<Bytes>,
         timeout: Duration,
-    ) -> Result<Response<Incoming>, HttpError> {
-        let host = HeaderValue::try_from(&self.host).map_err(hyper::http::Error::from)?;
-        for (name, value) in [(HOST, host), (USER_AGENT, AGENT)] {
-            if !request.headers().contains_key(&name) {
-                let added = request.headers_mut().try_insert(name, value);
-                added.map_err(hyper::http::Error::from)?;
+    ) -> BoxFuture<'_, Result<Response<Incoming>, HttpError>> {
+        Box::pin(async move {
+            let host = HeaderValue::try_from(&self.host).map_err(hyper::http::Error::from)?;
+            for (name, value) in [(HOST, host), (USER_AGENT, AGENT)] {
+                if !request.headers().contains_key(&name) {
+                    let added = request.headers_mut().try_insert(name, value);
+                    added.map_err(hyper::http::Error::from)?;
+                }
             }
-        }
-        let response = self.activity.with_timeout(timeout, async {
-            self.requests.ready().await?;
-            self.requests.send_request(request.map(Full::new)).await
-        });
-        Ok(response.await??)
+            let response = self.activity.with_timeout(timeout, async {
+                self.requests.ready().await?;
+                self.requests.send_request(request.map(Full::new)).await
+            });
+            Ok(response.await??)
+        })
     }
 }
 
