@@ -9,6 +9,7 @@
 //! The program gets the built-in plugins of the enabled features. This crate also sets its memory
 //! allocator. A program that wants another one uses `bridge-service`.
 
+mod allocator;
 mod args;
 mod client;
 mod commands;
@@ -21,15 +22,10 @@ mod traces;
 
 pub use bridge_service::Registry;
 
-/// Each message needs about twenty allocations. The allocator of musl, which the packages would
-/// have, takes one lock for all threads.
-#[global_allocator]
-static ALLOCATOR: bridge_allocator::MiMalloc = bridge_allocator::MiMalloc;
-
 /// Runs the command line of this process, with the transports, stores and steps of `registry`. Call
 /// this before the program starts a thread.
 pub fn main(registry: Registry) -> std::process::ExitCode {
-    bridge_allocator::release_free_memory_early();
+    allocator::release_free_memory_early();
     registry::set(registry);
     commands::main()
 }

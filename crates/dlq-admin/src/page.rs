@@ -10,8 +10,7 @@ use axum::Router;
 use axum::body::Body;
 use axum::http::{HeaderMap, HeaderValue, Response, StatusCode, header};
 use axum::routing::get;
-use base64::Engine as _;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use data_encoding::BASE64URL_NOPAD;
 use ring::digest::{SHA256, digest};
 
 use crate::app::AppState;
@@ -109,7 +108,7 @@ fn answer(asset: Asset, tag: &HeaderValue, headers: &HeaderMap) -> Response<Body
 /// The `ETag`, which changes with the content.
 fn tag(content: &str) -> HeaderValue {
     let digest = digest(&SHA256, content.as_bytes());
-    let mut text = URL_SAFE_NO_PAD.encode(digest);
+    let mut text = BASE64URL_NOPAD.encode(digest.as_ref());
     text.truncate(22);
     // Letters, digits, `-` and `_` are always valid in a header.
     HeaderValue::from_str(&format!("\"{text}\""))

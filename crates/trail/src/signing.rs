@@ -7,10 +7,9 @@ use std::str::FromStr;
 use std::sync::Arc;
 use std::{fmt, io};
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use bridge_config::types::{FilePath, ReadFileError};
 use bridge_core::Timestamp;
+use data_encoding::BASE64;
 use pem::{EncodeConfig, LineEnding, Pem};
 use ring::rand::SystemRandom;
 use ring::signature::{ED25519, Ed25519KeyPair, KeyPair as _, UnparsedPublicKey};
@@ -143,12 +142,12 @@ impl VerifyingKey {
 impl Checkpoint {
     /// Fills in the signature.
     pub(crate) fn signed(mut self, key: &SigningKey) -> Self {
-        self.signature = STANDARD.encode(key.sign(self.statement().as_bytes()));
+        self.signature = BASE64.encode(key.sign(self.statement().as_bytes()).as_ref());
         self
     }
 
     pub(crate) fn is_signed_by(&self, key: &VerifyingKey) -> bool {
-        let signature = STANDARD.decode(&self.signature).unwrap_or_default();
+        let signature = BASE64.decode(self.signature.as_bytes()).unwrap_or_default();
         key.has_signed(self.statement().as_bytes(), &signature)
     }
 

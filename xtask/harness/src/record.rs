@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::fmt::Write as _;
 use std::io::Read as _;
+use std::num::NonZeroU16;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -12,8 +13,8 @@ use vt100::{Cell, Color, Parser};
 
 use xtask::step::{Report, TaskStep, root};
 
-const ROWS: u16 = 30;
-const COLUMNS: u16 = 104;
+const ROWS: NonZeroU16 = NonZeroU16::new(30).unwrap();
+const COLUMNS: NonZeroU16 = NonZeroU16::new(104).unwrap();
 /// A frame is shown for at least so long.
 const FRAME: Duration = Duration::from_millis(500);
 /// The last one is shown longer, before it begins anew.
@@ -26,7 +27,10 @@ const MARGIN: f64 = 16.0;
 /// Runs the demo, and writes `docs/src/images/demo.svg`.
 pub(crate) fn run() -> Result<()> {
     let mut report = Report::new(false);
-    report.run(TaskStep::cargo("build", "build --locked --package mqtt-bridge"))?;
+    report.run(TaskStep::cargo(
+        "build",
+        "build --locked --package mqtt-bridge",
+    ))?;
     let frames = record()?;
     let path = root().join("docs/src/images/demo.svg");
     std::fs::write(&path, svg(&frames)).context("writing the picture")?;
@@ -41,7 +45,7 @@ struct Frame {
 }
 
 fn record() -> Result<Vec<Frame>> {
-    let (mut terminal, end) = open_terminal(ROWS, COLUMNS)?;
+    let (mut terminal, end) = open_terminal(ROWS.get(), COLUMNS.get())?;
     let mut command = Command::new(root().join("target/debug/mqtt-bridge"));
     command
         .arg("demo")
@@ -78,7 +82,7 @@ fn rows(parser: &Parser) -> Vec<String> {
     let row = |row| {
         let mut out = String::new();
         let mut column = 0;
-        while column < COLUMNS {
+        while column < COLUMNS.get() {
             let style = screen.cell(row, column).map(class).unwrap_or_default();
             let (from, mut text) = (column, String::new());
             while let Some(cell) = screen.cell(row, column).filter(|cell| class(cell) == style) {
@@ -99,7 +103,7 @@ fn rows(parser: &Parser) -> Vec<String> {
         }
         out
     };
-    (0..ROWS).map(row).collect()
+    (0..ROWS.get()).map(row).collect()
 }
 
 /// How a character looks.
@@ -117,8 +121,8 @@ fn class(cell: &Cell) -> &'static str {
 
 /// The frames side by side, of which one is seen at a time. Equal rows are written once.
 fn svg(frames: &[Frame]) -> String {
-    let width = f64::from(COLUMNS) * WIDTH + 2.0 * MARGIN;
-    let height = f64::from(ROWS) * HEIGHT + 2.0 * MARGIN;
+    let width = f64::from(COLUMNS.get()) * WIDTH + 2.0 * MARGIN;
+    let height = f64::from(ROWS.get()) * HEIGHT + 2.0 * MARGIN;
     let end = frames.last().map_or(LAST, |last| last.at + LAST);
     let (mut defs, mut strip, mut steps) = (String::new(), String::new(), String::new());
     let mut known: HashMap<&str, usize> = HashMap::new();

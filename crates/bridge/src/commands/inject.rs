@@ -6,12 +6,11 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use bridge_core::{Name, Topic};
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{InjectRequest, InjectResponse};
 use clap::Args;
+use data_encoding::BASE64;
 
 use crate::args::{RemoteArgs, parse_wait};
 use crate::client::remote;
@@ -52,7 +51,7 @@ pub(super) fn run(args: &InjectArgs) -> anyhow::Result<ExitCode> {
     remote::connect(&args.remote.connection, async |client| {
         let message = InjectRequest {
             topic: args.topic.to_string(),
-            payload_base64: Some(STANDARD.encode(payload(&args.payload)?)),
+            payload_base64: Some(BASE64.encode(&payload(&args.payload)?)),
             qos: Some(args.qos),
             retain: args.retain,
             binding: args.binding.as_ref().map(Name::to_string),

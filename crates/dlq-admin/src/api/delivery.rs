@@ -4,12 +4,11 @@ use std::sync::Arc;
 
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use bridge_control::{ControlError, InjectTarget, RedriveVerdict};
 use bridge_core::{
     BindingKey, Message, PayloadFormat, Properties, QoS, ReconnectOutcome, RetainedError, Topic,
 };
+use data_encoding::BASE64;
 
 use crate::app::AppState;
 use crate::auth::Principal;
@@ -313,7 +312,7 @@ fn invalid(field: &str, detail: impl Into<String>) -> Problem {
 
 /// Decodes a base64 text of a request.
 pub(crate) fn base64(field: &str, text: &str) -> Result<Vec<u8>, Problem> {
-    let decoded = STANDARD.decode(text);
+    let decoded = BASE64.decode(text.as_bytes());
     decoded.map_err(|_| invalid(field, "it is not valid base64"))
 }
 

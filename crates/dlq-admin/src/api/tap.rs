@@ -7,11 +7,10 @@ use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use bridge_core::escape::escape_json;
 use bridge_runtime::{TapFilter, TapReceiver, TapRecord};
 use bytes::Bytes;
+use data_encoding::BASE64;
 use futures_util::stream;
 use tokio::time::{Instant, sleep_until, timeout};
 
@@ -181,7 +180,7 @@ impl TapEvent {
             outcome: passed.event.to_string(),
             took_microseconds: u64::try_from(passed.took.as_micros()).unwrap_or(u64::MAX),
             left_out: passed.left_out,
-            payload: payload.map(|payload| STANDARD.encode(payload)),
+            payload: payload.map(|payload| BASE64.encode(payload)),
             payload_text: text.map(str::to_owned),
         }
     }

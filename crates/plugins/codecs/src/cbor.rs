@@ -9,10 +9,9 @@
 //! # Ok::<(), bridge_codecs::cbor::CborError>(())
 //! ```
 
-use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD;
 use ciborium::Value;
 use ciborium::de::{Error, from_reader_with_recursion_limit};
+use data_encoding::BASE64;
 use serde::{Serialize, Serializer, ser};
 
 /// The largest payload. Each of its bytes can become a value of 32 bytes in memory.
@@ -57,7 +56,7 @@ pub fn to_json(payload: &[u8]) -> Result<Vec<u8>, CborError> {
 impl Serialize for AsJson<'_> {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         match self.0 {
-            Value::Bytes(bytes) => to.serialize_str(&BASE64_STANDARD.encode(bytes)),
+            Value::Bytes(bytes) => to.serialize_str(&BASE64.encode(bytes)),
             Value::Array(items) => to.collect_seq(items.iter().map(AsJson)),
             Value::Map(pairs) => to.collect_map(
                 pairs

@@ -122,7 +122,7 @@ impl OwnTime {
         if let Some(Err(error)) = settings
             .format
             .as_ref()
-            .map(|it| BrokenDownTime::from(&jiff::Zoned::default()).to_string(it))
+            .map(|it| BrokenDownTime::from(&jiff::ZonedDateTime::default()).to_string(it))
         {
             return Err(
                 InvalidStep::new(error, "write it like %d.%m.%Y %H:%M:%S").in_field("format")

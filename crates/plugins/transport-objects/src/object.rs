@@ -3,11 +3,10 @@
 use std::borrow::Cow;
 use std::io::{self, BufWriter, Write as _};
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD as BASE64;
 use bridge_core::{Outgoing, Topic};
 use bridge_transport_kit::headers;
 use bytes::Bytes;
+use data_encoding::BASE64;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use object_store::path::Path;
@@ -132,7 +131,7 @@ mod tests {
                 let written = line["payload"].as_str().unwrap();
                 match line["encoding"].as_str().unwrap() {
                     "utf8" => assert_eq!(written.as_bytes(), payload),
-                    _ => assert_eq!(BASE64.decode(written).unwrap(), payload),
+                    _ => assert_eq!(BASE64.decode(written.as_bytes()).unwrap(), payload),
                 }
             }
         }

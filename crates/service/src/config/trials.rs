@@ -3,8 +3,6 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD;
 use bridge_config::types::{Expression, Pairs, at_least_one, duration, short_for};
 use bridge_config::{Cursor, Schema};
 use bridge_core::escape::escape;
@@ -14,6 +12,7 @@ use bridge_core::{
     Timestamp, Topic,
 };
 use bridge_runtime::{RouteSpec, StepTrial};
+use data_encoding::BASE64;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
@@ -106,7 +105,7 @@ impl TestMessage {
         let payload = match (&self.payload, &self.payload_base64) {
             (Some(text), None) => text.0.clone().into_bytes(),
             (None, Some(text)) => {
-                let bytes = BASE64_STANDARD.decode(text.0.split_whitespace().collect::<String>());
+                let bytes = BASE64.decode(text.0.split_whitespace().collect::<String>().as_bytes());
                 section
                     .at("payload_base64")
                     .accept(bytes.map_err(|_| "this is not Base64"), "")?

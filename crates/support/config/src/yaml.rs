@@ -7,7 +7,7 @@
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
-use granit_parser::{Event, Options, Parser, ScalarStyle, Span, StrInput};
+use granit_parser::{Event, Options, Parser, Span, StrInput};
 
 use super::indentation;
 use super::parse_error::ParseError;
@@ -160,8 +160,9 @@ fn read(source: &SourceFile) -> Result<Node, Located> {
     let mut root = None;
     while let Some((event, span)) = events.next()? {
         match event {
-            Event::StreamStart | Event::DocumentStart(..) | Event::DocumentEnd => {}
-            Event::StreamEnd => break,
+            Event::StreamStart { .. } | Event::DocumentStart { .. } | Event::DocumentEnd { .. } => {
+            }
+            Event::StreamEnd { .. } => break,
             _ if root.is_some() => return Err((span, ParseError::ManyDocuments)),
             event => root = Some(events.node(&event, span)?),
         }
@@ -207,41 +208,46 @@ impl<'a> Events<'a> {
     fn node(&mut self, event: &Event<'a>, span: Range<usize>) -> Result<Node, Located> {
         self.count(1, &span)?;
         let (value, anchor, end) = match event {
-            Event::Scalar(text, style, anchor, _) => {
-                let plain = *style == ScalarStyle::Plain;
+            Event::Scalar {
+                value: text,
+                style,
+                anchor_id,
+                ..
+            } => {
+                let plain = style.is_plain();
                 let text = text.clone().into_owned();
-                (Value::Scalar { text, plain }, *anchor, span.end)
+                (Value::Scalar { text, plain }, *anchor_id, span.end)
             }
-            Event::Alias(anchor) => {
+            Event::Alias { anchor_id, .. } => {
                 let node = self
                     .anchors
-                    .get(anchor)
+                    .get(anchor_id)
                     .ok_or_else(|| (span.clone(), ParseError::AliasOfItself))?
                     .clone();
                 self.count(node.size, &span)?;
                 return Ok(node);
             }
-            Event::SequenceStart(_, anchor, _) => {
+            Event::SequenceStart { anchor_id, .. } => {
                 let mut items = Vec::new();
                 let end = loop {
                     let (event, item_span) = self.inside(&span)?;
-                    if event == Event::SequenceEnd {
+                    if matches!(event, Event::SequenceEnd { .. }) {
                         break item_span.end;
                     }
                     items.push(self.node(&event, item_span)?);
                 };
-                (Value::List(items), *anchor, end)
+                (Value::List(items), *anchor_id, end)
             }
-            Event::MappingStart(_, anchor, _) => {
+            Event::MappingStart { anchor_id, .. } => {
                 let mut entries = Vec::new();
                 let end = loop {
                     let (event, key_span) = self.inside(&span)?;
-                    if event == Event::MappingEnd {
+                    if matches!(event, Event::MappingEnd { .. }) {
                         break key_span.end;
                     }
                     entries.push(self.entry(&event, key_span, &span)?);
                 };
-                (Value::Map(entries), *anchor, end)
+                (Value::Map(entries), *anchor_id, end)
             }
             _ => return Err((span, ParseError::Syntax("unexpected content".to_owned()))),
         };

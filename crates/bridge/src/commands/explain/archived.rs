@@ -6,8 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
 
 use anyhow::{Context as _, ensure};
-use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD;
 use bridge_config::SourceFile;
 use bridge_control::MessageState;
 use bridge_core::{
@@ -18,6 +16,7 @@ use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{MessageQuery, OriginalView};
 use bridge_runtime::{ReplayPolicy, RouteSpec, StepResult, StepTrial};
 use bridge_service::Config;
+use data_encoding::BASE64;
 use serde::Serialize;
 use serde_json::json;
 
@@ -212,7 +211,7 @@ async fn read(
 fn message_of(original: &OriginalView) -> Option<(MessageId, Message)> {
     let mut message = Message::new(
         Topic::parse(&original.topic).ok()?,
-        BASE64_STANDARD.decode(&original.payload).ok()?,
+        BASE64.decode(original.payload.as_bytes()).ok()?,
     );
     (message.qos, message.retain) = (QoS::from_u8(original.qos)?, original.retain);
     message.properties.user_properties = original.properties.user_properties.clone().into();

@@ -4,12 +4,11 @@ use std::collections::{BTreeSet, HashSet};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{
     MessagePage, MessageQuery, MessageView, OriginalView, StepResultView,
 };
+use data_encoding::BASE64;
 use serde_json::json;
 
 use super::{FindArgs, add_new, whereabouts};
@@ -376,7 +375,7 @@ fn after_steps(original: &OriginalView, message: &MessageView) -> Vec<String> {
 
 /// The beginning of a payload, as text or in hexadecimal digits.
 fn payload(base64: &str, text: Option<&String>) -> String {
-    let bytes = STANDARD.decode(base64).unwrap_or_default();
+    let bytes = BASE64.decode(base64.as_bytes()).unwrap_or_default();
     let text = text.cloned().unwrap_or_else(|| {
         bytes
             .iter()

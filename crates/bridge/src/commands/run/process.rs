@@ -21,7 +21,7 @@ pub(crate) fn run(config: Config, mut environment: Environment) -> anyhow::Resul
         tokio::runtime::Builder::new_multi_thread()
             .worker_threads(count)
             .thread_name(name)
-            .on_thread_park(bridge_allocator::release_free_memory)
+            .on_thread_park(crate::allocator::release_free_memory)
             .enable_all()
             .build()
             .context("cannot start the threads of the service")
@@ -30,7 +30,7 @@ pub(crate) fn run(config: Config, mut environment: Environment) -> anyhow::Resul
     // HTTP requests have their own thread, so that a search through a million dead letters does not
     // delay messages.
     let listeners = threads("listeners", 1)?;
-    environment.on_idle = Some(bridge_allocator::release_free_memory);
+    environment.on_idle = Some(crate::allocator::release_free_memory);
     environment.listeners = Some(listeners.handle().clone());
     #[cfg(feature = "otlp")]
     {

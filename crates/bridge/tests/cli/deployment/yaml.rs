@@ -17,8 +17,9 @@ pub(crate) fn documents(text: &str) -> Vec<Value> {
     let mut documents = Vec::new();
     loop {
         match reader.next() {
-            Event::StreamStart | Event::DocumentStart(..) | Event::DocumentEnd => {}
-            Event::StreamEnd => return documents,
+            Event::StreamStart { .. } | Event::DocumentStart { .. } | Event::DocumentEnd { .. } => {
+            }
+            Event::StreamEnd { .. } => return documents,
             event => documents.push(reader.value(&event)),
         }
     }
@@ -43,10 +44,15 @@ impl<'a> Reader<'a> {
 
     fn value(&mut self, event: &Event<'a>) -> Value {
         let (value, anchor) = match event {
-            Event::Scalar(text, style, anchor, _) => (scalar(text, *style), *anchor),
-            Event::Alias(anchor) => return self.anchors[anchor].clone(),
-            Event::SequenceStart(_, anchor, _) => (self.list(), *anchor),
-            Event::MappingStart(_, anchor, _) => (self.map(), *anchor),
+            Event::Scalar {
+                value: text,
+                style,
+                anchor_id,
+                ..
+            } => (scalar(text, *style), *anchor_id),
+            Event::Alias { anchor_id, .. } => return self.anchors[anchor_id].clone(),
+            Event::SequenceStart { anchor_id, .. } => (self.list(), *anchor_id),
+            Event::MappingStart { anchor_id, .. } => (self.map(), *anchor_id),
             other => panic!("unexpected: {other:?}"),
         };
         if anchor != 0 {
@@ -59,7 +65,7 @@ impl<'a> Reader<'a> {
         let mut items = Vec::new();
         loop {
             match self.next() {
-                Event::SequenceEnd => return Value::Array(items),
+                Event::SequenceEnd { .. } => return Value::Array(items),
                 event => items.push(self.value(&event)),
             }
         }
@@ -69,7 +75,7 @@ impl<'a> Reader<'a> {
         let mut entries = Map::new();
         loop {
             let key = match self.next() {
-                Event::MappingEnd => return Value::Object(entries),
+                Event::MappingEnd { .. } => return Value::Object(entries),
                 event => self.value(&event),
             };
             let Value::String(key) = key else {
@@ -86,7 +92,7 @@ impl<'a> Reader<'a> {
 /// Converts a scalar. YAML 1.1 and 1.2 read some plain texts differently; such texts must have
 /// quotes.
 fn scalar(text: &str, style: ScalarStyle) -> Value {
-    if style != ScalarStyle::Plain {
+    if !style.is_plain() {
         return Value::from(text);
     }
     match text {

@@ -1,12 +1,11 @@
 //! Dead letters as the API shows them.
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use bridge_control::{
     DeadLetter, DeadLetterGroup, DeadLetterGroups, DeadLetterSummary, ListPage, MatchCount,
 };
 use bridge_core::{BindingKey, MessageId, Properties, RedriveOrigin, Timestamp, Topic};
 use bridge_runtime::ArchivePolicy;
+use data_encoding::BASE64;
 
 use crate::app::AppState;
 use crate::types::{
@@ -73,7 +72,7 @@ impl DeadLetterDetail {
         let text = std::str::from_utf8(&message.payload);
         Self {
             summary: DeadLetterView::of(letter.summary(binding), app),
-            payload: STANDARD.encode(&message.payload),
+            payload: BASE64.encode(&message.payload),
             payload_text: text.ok().map(str::to_owned),
             properties: PropertiesView::of(&message.properties),
             stage: letter.stored.stage,
@@ -91,7 +90,7 @@ impl PropertiesView {
             message_expiry: properties.message_expiry,
             content_type: properties.content_type.clone(),
             response_topic: properties.response_topic.clone(),
-            correlation_data: correlation.map(|data| STANDARD.encode(data)),
+            correlation_data: correlation.map(|data| BASE64.encode(data)),
             user_properties: properties.user_properties.to_vec(),
         }
     }

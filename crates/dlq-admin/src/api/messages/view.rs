@@ -1,13 +1,12 @@
 //! Messages as the API shows them.
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use bridge_control::{
     EntryId, FoundMessage, FoundPage, MessageLocation, RedriveVerdict, StepPreview,
 };
 use bridge_core::StoredMessage;
 use bridge_runtime::{ArchivedMessage, MessageOutcome, PayloadDigest};
 use bridge_trail::ReceiveKind;
+use data_encoding::BASE64;
 
 use super::hints::gaps;
 use crate::api::delivery::why;
@@ -82,7 +81,7 @@ impl From<ArchivedMessage> for OriginalView {
             topic: message.topic.to_string(),
             qos: message.qos as u8,
             retain: message.retain,
-            payload: STANDARD.encode(&message.payload),
+            payload: BASE64.encode(&message.payload),
             payload_text: str::from_utf8(&message.payload).ok().map(str::to_owned),
             properties: PropertiesView::of(&message.properties),
             payload_b3sum_start: PayloadDigest::of(&message.payload).to_string(),
@@ -94,7 +93,7 @@ impl From<ArchivedMessage> for OriginalView {
 impl From<StepPreview> for StepPreviewView {
     fn from(preview: StepPreview) -> Self {
         let results = preview.payloads.iter().map(|payload| StepResultView {
-            payload: STANDARD.encode(payload),
+            payload: BASE64.encode(payload),
             payload_text: str::from_utf8(payload).ok().map(str::to_owned),
             payload_b3sum_start: PayloadDigest::of(payload).to_string(),
         });
@@ -133,7 +132,7 @@ impl MessageDetail {
             summary: found.into(),
             qos: message.qos as u8,
             retain: message.retain,
-            payload: STANDARD.encode(&message.payload),
+            payload: BASE64.encode(&message.payload),
             payload_text: text.ok().map(str::to_owned),
             properties: PropertiesView::of(&message.properties),
         }

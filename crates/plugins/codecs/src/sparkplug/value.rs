@@ -3,8 +3,7 @@
 use std::cell::Cell;
 use std::sync::LazyLock;
 
-use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD;
+use data_encoding::BASE64;
 use prost::Message as _;
 use prost::bytes::Bytes;
 use serde_json::{Value, json};
@@ -241,9 +240,7 @@ fn scalar(value: Option<MetricValue>, datatype: u32) -> Result<Value, SparkplugE
         (Some(MetricValue::Double(number)), "Float" | "Double") => Some(number.into()),
         (Some(MetricValue::Boolean(flag)), "Boolean") => Some(flag.into()),
         (Some(MetricValue::Text(text)), "String" | "Text" | "UUID") => Some(text.into()),
-        (Some(MetricValue::Bytes(bytes)), "Bytes" | "File") => {
-            Some(BASE64_STANDARD.encode(bytes).into())
-        }
+        (Some(MetricValue::Bytes(bytes)), "Bytes" | "File") => Some(BASE64.encode(&bytes).into()),
         _ => None,
     };
     value.ok_or(SparkplugError::WrongValue(kind))

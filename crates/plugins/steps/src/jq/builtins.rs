@@ -6,8 +6,7 @@
 
 use std::sync::LazyLock;
 
-use base64::Engine as _;
-use base64::prelude::{BASE64_STANDARD, BASE64_STANDARD_NO_PAD};
+use data_encoding::{BASE64, BASE64_NOPAD};
 use jaq_core::box_iter::box_once;
 use jaq_core::load::parse::Def;
 use jaq_core::native::{self, Fun, bome, unary, v};
@@ -152,7 +151,7 @@ const OURS: &[(&str, usize, RunPtr<MeteredJq>)] = &[
     ("split_", 2, |cv| bome(search(cv, SearchParts::Gaps))),
     ("split_matches", 2, |cv| bome(search(cv, SearchParts::Both))),
     ("@base64", 0, |cv| {
-        encode(cv, |bytes| Ok(BASE64_STANDARD.encode(bytes).into()))
+        encode(cv, |bytes| Ok(BASE64.encode(bytes).into()))
     }),
     ("@base64d", 0, |cv| {
         encode(cv, |bytes| {
@@ -160,7 +159,7 @@ const OURS: &[(&str, usize, RunPtr<MeteredJq>)] = &[
                 .strip_suffix(b"==")
                 .or(bytes.strip_suffix(b"="))
                 .unwrap_or(bytes);
-            let decoded = BASE64_STANDARD_NO_PAD
+            let decoded = BASE64_NOPAD
                 .decode(unpadded)
                 .map_err(|_| error("the string is not base64"))?;
             Ok(Metered::from_utf8_bytes(decoded))

@@ -9,7 +9,7 @@ use jaq_std::ValT as _;
 use jiff::civil::{DateTime, Time};
 use jiff::fmt::strtime::{self, BrokenDownTime};
 use jiff::tz::{Offset, TimeZone};
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 
 use super::value::{Metered, error};
 use crate::guard::charge;
@@ -18,7 +18,7 @@ use crate::guard::charge;
 pub(super) fn break_down(seconds: Metered, zone: Metered) -> ValR<Metered> {
     Ok(to_list(
         to_timestamp(&seconds)?
-            .to_zoned(time_zone(&zone)?)
+            .to_zoned_datetime(time_zone(&zone)?)
             .datetime(),
     ))
 }
@@ -35,7 +35,7 @@ pub(super) fn format(time: &Metered, format: &Metered, zone: &Metered) -> ValR<M
     charge(format.len().saturating_mul(16));
     let time = match time.0 {
         Val::Arr(_) => from_list(time, zone)?,
-        _ => to_timestamp(time)?.to_zoned(zone),
+        _ => to_timestamp(time)?.to_zoned_datetime(zone),
     };
     let posix = strtime::Config::new().custom(strtime::PosixCustom::new());
     let text = BrokenDownTime::from(&time).to_string_with_config(&posix, format);
@@ -118,7 +118,7 @@ fn to_list(time: DateTime) -> Metered {
 }
 
 /// Like jq, this leaves out the fraction of a second.
-fn from_list(list: &Metered, zone: TimeZone) -> ValR<Zoned, Metered> {
+fn from_list(list: &Metered, zone: TimeZone) -> ValR<ZonedDateTime, Metered> {
     charge(50);
     let read = || {
         let Val::Arr(items) = &list.0 else {
@@ -129,7 +129,7 @@ fn from_list(list: &Metered, zone: TimeZone) -> ValR<Zoned, Metered> {
         let small = |at| i8::try_from(whole(at)?).ok();
         let (year, month) = (whole(0)?.try_into().ok()?, small(1)?.checked_add(1)?);
         let time = DateTime::new(year, month, small(2)?, small(3)?, small(4)?, small(5)?, 0);
-        time.ok()?.to_zoned(zone).ok()
+        time.ok()?.to_zoned_datetime(zone).ok()
     };
     read().ok_or_else(|| error("this is not a valid time as `gmtime` and `strptime` give it"))
 }

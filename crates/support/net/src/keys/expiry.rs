@@ -20,7 +20,7 @@ pub fn certificate_expiry(path: &PathBuf) -> Option<Timestamp> {
 /// The instant at which the certificate (DER) expires; `None` if the bytes are not a certificate.
 pub(super) fn of(certificate: &[u8]) -> Option<Timestamp> {
     let certificate = Certificate::from_der(certificate).ok()?;
-    let not_after = certificate.tbs_certificate.validity.not_after;
+    let not_after = certificate.tbs_certificate().validity().not_after;
     let millis = not_after.to_unix_duration().as_millis();
     u64::try_from(millis).ok().map(Timestamp::from_millis)
 }

@@ -70,7 +70,7 @@ impl CertificateVerifier {
             rejection,
             Error::InvalidCertificate(CertificateError::NotValidForNameContext { .. })
         );
-        let is_legacy = certificate.tbs_certificate.extensions.is_none()
+        let is_legacy = certificate.tbs_certificate().extensions().is_none()
             || (only_name_is_wrong && !has_alt_names);
         let mut issuers = trusted.iter().filter(|issuer| may_issue(issuer));
         let is_trusted = trusted.contains(presented)
@@ -99,10 +99,10 @@ impl CertificateVerifier {
     /// count, because nothing here applies them to a common name.
     fn has_signed(&self, issuer: &[u8], certificate: &Certificate) -> Option<()> {
         let issuer = Certificate::from_der(issuer).ok()?;
-        let signed = &certificate.tbs_certificate;
-        let may_sign = issuer.tbs_certificate.subject == signed.issuer
+        let signed = certificate.tbs_certificate();
+        let may_sign = issuer.tbs_certificate().subject() == signed.issuer()
             && !has_extension(&issuer, ID_CE_NAME_CONSTRAINTS);
-        let (message, signature) = (signed.to_der().ok()?, certificate.signature.as_bytes()?);
+        let (message, signature) = (signed.to_der().ok()?, certificate.signature().as_bytes()?);
         let key = public_key(&issuer)?;
         (may_sign && is_signature(&key, self.algorithms.all, &message, signature)).then_some(())
     }
@@ -180,7 +180,7 @@ impl ServerCertVerifier for CertificateVerifier {
 /// Whether a trusted certificate may issue others. The TLS library does not look at `CA:FALSE` there.
 pub(super) fn may_issue(certificate: &CertificateDer<'_>) -> bool {
     let certificate = Certificate::from_der(certificate);
-    let constraints = certificate.and_then(|parsed| parsed.tbs_certificate.get());
+    let constraints = certificate.and_then(|parsed| parsed.tbs_certificate().get_extension());
     !matches!(
         constraints,
         Ok(Some((_, BasicConstraints { ca: false, .. })))
@@ -196,7 +196,7 @@ pub(super) fn legacy_public_key(
 }
 
 fn public_key(certificate: &Certificate) -> Option<SubjectPublicKeyInfoDer<'static>> {
-    let key = &certificate.tbs_certificate.subject_public_key_info;
+    let key = certificate.tbs_certificate().subject_public_key_info();
     key.to_der().ok().map(Into::into)
 }
 
@@ -213,20 +213,23 @@ fn is_signature(
 }
 
 fn has_extension(certificate: &Certificate, id: ObjectIdentifier) -> bool {
-    let mut extensions = certificate.tbs_certificate.extensions.iter().flatten();
+    let mut extensions = certificate
+        .tbs_certificate()
+        .extensions()
+        .into_iter()
+        .flatten();
     extensions.any(|extension| extension.extn_id == id)
 }
 
 fn common_names(certificate: &Certificate) -> Vec<String> {
-    let subject = certificate.tbs_certificate.subject.0.iter();
-    let attributes = subject.flat_map(|part| part.0.iter());
+    let attributes = certificate.tbs_certificate().subject().iter();
     let names = attributes.filter(|attribute| attribute.oid == COMMON_NAME);
     let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
     names.map(|name| text(name.value.value())).collect()
 }
 
 fn check_dates(certificate: &Certificate, now: UnixTime) -> Result<(), CertificateError> {
-    let validity = certificate.tbs_certificate.validity;
+    let validity = certificate.tbs_certificate().validity();
     if now.as_secs() < validity.not_before.to_unix_duration().as_secs() {
         Err(CertificateError::NotValidYet)
     } else if now.as_secs() > validity.not_after.to_unix_duration().as_secs() {

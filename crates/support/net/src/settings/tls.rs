@@ -195,7 +195,7 @@ pub fn check_authorities(field: &Cursor<'_>, file: &FilePath) -> Option<()> {
 /// file is read again when it is renewed.
 fn outside_validity(certificate: &CertificateDer<'_>) -> Option<String> {
     let certificate = x509_cert::Certificate::from_der(certificate).ok()?;
-    let validity = certificate.tbs_certificate.validity;
+    let validity = certificate.tbs_certificate().validity();
     let [from, until] = [validity.not_before, validity.not_after]
         .map(|time| Timestamp::from_millis(time.to_unix_duration().as_secs() * 1_000));
     match SystemClock::new().wall() {

@@ -1,32 +1,29 @@
-//! The memory allocator of the program. This crate has the only unsafe code that the program has of its own:
-//! the declarations of two functions of mimalloc. For the design see
-//! `docs/adr/0043-the-cost-of-a-message-and-of-a-route.md`.
+//! The memory allocator of the program, and when it returns memory to the kernel.
 
 use std::cell::Cell;
-use std::ffi::{c_int, c_long};
+use std::ffi::c_long;
 use std::time::{Duration, Instant};
 
-pub use mimalloc::MiMalloc;
+use mimalloc::MiMalloc;
+use mimalloc::sys::mi_option_purge_delay;
 
-/// `mi_option_purge_delay` in `mimalloc.h`.
-const PURGE_DELAY: c_int = 15;
+/// Each message needs about twenty allocations. The allocator of musl, which the packages would
+/// have, takes one lock for all threads.
+#[global_allocator]
+static ALLOCATOR: MiMalloc = MiMalloc;
+
 const PURGE_DELAY_MS: c_long = 50;
 const COLLECT_INTERVAL: Duration = Duration::from_secs(1);
-
-// SAFETY: the signatures are those in `mimalloc.h`. The first function checks the number of the option, and
-// stores one number. The second one touches only memory that is free, and any thread may call it.
-unsafe extern "C" {
-    safe fn mi_option_set_default(option: c_int, value: c_long);
-    safe fn mi_collect(force: bool);
-}
 
 /// Lets mimalloc give free memory back to the kernel after 50 ms, unless `MIMALLOC_PURGE_DELAY` is set.
 /// Call this before the program starts a thread.
 ///
 /// By default, mimalloc waits for a second, and often takes new pages for a large message meanwhile. While a queue of
 /// large messages drains, that can be twice the memory that is in use (I34).
-pub fn release_free_memory_early() {
-    mi_option_set_default(PURGE_DELAY, PURGE_DELAY_MS);
+pub(crate) fn release_free_memory_early() {
+    if std::env::var_os("MIMALLOC_PURGE_DELAY").is_none() {
+        mimalloc::option_set(mi_option_purge_delay, PURGE_DELAY_MS);
+    }
 }
 
 /// Gives free memory back to the kernel, at most once a second in each thread. Call this before a thread
@@ -34,7 +31,7 @@ pub fn release_free_memory_early() {
 ///
 /// mimalloc has no thread of its own, and returns memory only while it is used. So a process that is idle
 /// after a burst would keep the memory of that burst.
-pub fn release_free_memory() {
+pub(crate) fn release_free_memory() {
     thread_local! {
         static LATEST: Cell<Option<Instant>> = const { Cell::new(None) };
     }
@@ -42,7 +39,7 @@ pub fn release_free_memory() {
         .get()
         .is_none_or(|at| at.elapsed() >= COLLECT_INTERVAL)
     {
-        mi_collect(true);
+        mimalloc::collect(true);
         LATEST.set(Some(Instant::now()));
     }
 }
@@ -51,16 +48,10 @@ pub fn release_free_memory() {
 mod tests {
     use super::*;
 
-    // SAFETY: as above.
-    unsafe extern "C" {
-        safe fn mi_option_get(option: c_int) -> c_long;
-    }
-
-    /// The default shows that the number still belongs to this option after an update of mimalloc.
     #[test]
     fn the_delay_is_shortened_from_its_default_of_a_second() {
-        assert_eq!(mi_option_get(PURGE_DELAY), 1_000);
+        assert_eq!(mimalloc::option_get(mi_option_purge_delay), 1_000);
         release_free_memory_early();
-        assert_eq!(mi_option_get(PURGE_DELAY), PURGE_DELAY_MS);
+        assert_eq!(mimalloc::option_get(mi_option_purge_delay), PURGE_DELAY_MS);
     }
 }
