@@ -12,10 +12,11 @@ use crate::args::error::InvalidArgument;
 use crate::commands::new_config::NewConfigArgs;
 use crate::output;
 
-/// The name and the text of each of these files below `config`.
+/// The name and the text of each of these files below `config`. `recipes` is a link to that folder,
+/// because `cargo package` takes only files that are inside the crate.
 macro_rules! recipes {
     ($($folder:literal: $($name:literal)*;)*) => {
-        &[$($(($name, include_str!(concat!("../../../../config/", $folder, $name, ".yaml"))),)*)*]
+        &[$($(($name, include_str!(concat!("../../recipes/", $folder, $name, ".yaml"))),)*)*]
     };
 }
 
