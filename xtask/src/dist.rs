@@ -1,6 +1,5 @@
 //! Everything that is published for a release: `cargo xtask dist` writes it to `target/packages`.
 
-mod deb;
 mod image;
 mod sbom;
 mod tree;
@@ -15,7 +14,6 @@ use anyhow::{Context as _, Result, ensure};
 use bridge_test_programs::find_program;
 use ring::digest::{SHA256, digest};
 
-use self::deb::Documents;
 use self::tree::{Tree, gzip, read};
 use crate::setup;
 use crate::step::{Report, TaskStep, output, root};
@@ -48,21 +46,9 @@ pub(crate) struct DistArgs {
 struct Build {
     target: String,
     path: PathBuf,
-    program: Vec<u8>,
-    /// The shared libraries that it needs. A static program needs none.
-    libraries: Vec<String>,
 }
 
 impl Build {
-    fn new(target: &str, path: PathBuf) -> Result<Self> {
-        Ok(Self {
-            target: target.to_owned(),
-            program: read(&path)?,
-            libraries: libraries(&path)?,
-            path,
-        })
-    }
-
     fn architecture(&self) -> &str {
         debian_name(&self.target)
     }
@@ -83,10 +69,11 @@ fn runs_here(target: &str) -> bool {
 }
 
 pub(crate) fn run(args: &DistArgs) -> Result<()> {
+    setup::provide(&[setup::CARGO_DEB, setup::PODMAN])?;
     let mut report = Report::new(false);
     let builds = if args.debug {
         // Debug information is most of its size.
-        let program = root().join("target/debug/bridge-stripped");
+        let program = root().join("target/debug/mqtt-bridge-stripped");
         let mut strip = Command::new("strip");
         output(
             strip
@@ -94,7 +81,10 @@ pub(crate) fn run(args: &DistArgs) -> Result<()> {
                 .arg(&program)
                 .arg(program.with_file_name("mqtt-bridge")),
         )?;
-        vec![Build::new(&host()?, program)?]
+        vec![Build {
+            target: host()?,
+            path: program,
+        }]
     } else {
         let targets = match args.target.as_slice() {
             [] => TARGETS.map(str::to_owned).to_vec(),
@@ -107,8 +97,7 @@ pub(crate) fn run(args: &DistArgs) -> Result<()> {
         );
         targets
             .iter()
-            .try_for_each(|target| provide_standard_library(target))?;
-        setup::provide(&[setup::PODMAN], setup::Consent::Given)?;
+            .try_for_each(|target| require_standard_library(target))?;
         let builds = targets.iter().map(|target| build(target, &mut report));
         builds.collect::<Result<_>>()?
     };
@@ -134,14 +123,14 @@ pub(crate) fn run(args: &DistArgs) -> Result<()> {
         let features: &[_] = if args.debug { &[] } else { &FEATURES };
         let libraries = sbom::libraries(&build.target, features)?;
         let licences = sbom::licences(&libraries)?;
-        let archive = archive(build, &documents, &licences, &name)?;
+        let archive = gzip(&files(build, &documents, &licences)?.tar(&name)?)?;
         write(format!("{name}.tar.gz"), &archive)?;
         write(
             format!("{name}.cdx.json"),
             sbom::sbom(&libraries)?.as_bytes(),
         )?;
         let architecture = build.architecture();
-        let package = deb::package(build, &documents, &licences)?;
+        let package = debian_package(&build.target, &mut report)?;
         let package = write(
             format!("mqtt-bridge_{VERSION}_{architecture}.deb"),
             &package,
@@ -163,18 +152,15 @@ pub(crate) fn run(args: &DistArgs) -> Result<()> {
     Ok(())
 }
 
-/// Installs the standard library for `target` if it is missing.
-fn provide_standard_library(target: &str) -> Result<()> {
+/// Fails if the standard library for `target` is missing.
+fn require_standard_library(target: &str) -> Result<()> {
     let mut rustc = Command::new("rustc");
     let library = output(rustc.args(["--print=target-libdir", "--target", target]))?;
-    if !Path::new(String::from_utf8(library.stdout)?.trim()).is_dir() {
-        let host = host()?;
-        output(Command::new("rustup").args(["target", "add", target])).with_context(|| {
-            format!(
-                "cannot build for {target}; `--target {host}` builds for machines like this one"
-            )
-        })?;
-    }
+    ensure!(
+        Path::new(String::from_utf8(library.stdout)?.trim()).is_dir(),
+        "cannot build for {target}: run `rustup target add {target}`, or build for machines like this one with `--target {}`",
+        host()?
+    );
     Ok(())
 }
 
@@ -183,7 +169,7 @@ fn build(target: &str, report: &mut Report) -> Result<Build> {
     let features = FEATURES.join(" ");
     let arguments = format!("build --locked --package mqtt-bridge {features} --profile dist");
     let mut step = TaskStep::cargo("build", &format!("{arguments} --target {target}"));
-    setup::provide(setup::BUILD, setup::Consent::Given)?;
+    setup::provide(setup::BUILD)?;
     let cpu = target.split('-').next().unwrap_or_default();
     // The names of the cross compilers: `aarch64-linux-gnu-gcc`, but `arm-linux-gnueabihf-gcc`.
     let (family, abi) = if cpu == "armv7" {
@@ -191,79 +177,62 @@ fn build(target: &str, report: &mut Report) -> Result<Build> {
     } else {
         (cpu, "")
     };
+    let architecture = debian_name(target);
     let mut compiler = "cc".to_owned();
     if !runs_here(target) {
         compiler = format!("{family}-linux-gnu{abi}-gcc");
-        if find_program(&compiler).is_none() {
-            setup::install(&format!("gcc-{}-linux-gnu{abi}", family.replace('_', "-")))?;
-            setup::install(&format!("libc6-dev-{}-cross", debian_name(target)))?;
-        }
+        ensure!(
+            find_program(&compiler).is_some(),
+            "{compiler} is missing. On Debian, run `sudo apt-get install gcc-{}-linux-gnu{abi} libc6-dev-{architecture}-cross`",
+            family.replace('_', "-")
+        );
         let linker = format!("CARGO_TARGET_{target}_LINKER");
         step = step.env(&linker.replace('-', "_").to_uppercase(), &compiler);
     }
     if target.contains("-musl") {
         // OpenSSL and librdkafka need the headers of musl.
         compiler = format!("{family}-linux-musl{abi}-gcc");
-        if find_program(&compiler).is_none() {
-            setup::install_for("musl-dev", debian_name(target))?;
-        }
+        ensure!(
+            find_program(&compiler).is_some(),
+            "{compiler} is missing. On Debian, run `sudo dpkg --add-architecture {architecture} && sudo apt-get update && sudo apt-get install musl-dev:{architecture}`"
+        );
     }
     // The script `configure` of librdkafka reads only `CC`.
     report.run(step.env("CC", &compiler).env("HOST_CC", "cc"))?;
-    Build::new(
-        target,
-        root().join(format!("target/{target}/dist/mqtt-bridge")),
-    )
+    Ok(Build {
+        target: target.to_owned(),
+        path: root().join(format!("target/{target}/dist/mqtt-bridge")),
+    })
 }
 
-/// What the dynamic linker loads for a program.
-fn libraries(program: &Path) -> Result<Vec<String>> {
-    // It fails for a static program.
-    let output = Command::new("ldd")
-        .arg(program)
-        .output()
-        .context("cannot run ldd")?;
-    let text = String::from_utf8(output.stdout)?;
-    let libraries = text.split_whitespace().filter(|word| word.starts_with('/'));
-    Ok(libraries.map(str::to_owned).collect())
-}
-
-/// The manual and the completion scripts. The program writes them itself, so it is also built for
-/// this machine if none of `builds` runs here.
-fn documents(builds: &[Build]) -> Result<Documents> {
+/// The manual and the completion scripts, by their paths in the archive. The program writes them
+/// itself, so it is also built for this machine if none of `builds` runs here.
+fn documents(builds: &[Build]) -> Result<Vec<(String, Vec<u8>)>> {
     let native = builds.iter().find(|build| runs_here(&build.target));
     let program = crate::build::program_or(native.map(|build| build.path.as_path()))?;
     let folder = tempfile::tempdir()?;
     output(Command::new(&program).arg("manual").arg(folder.path()))?;
-    let mut manual = Vec::new();
+    let mut documents = Vec::new();
     for entry in folder.path().read_dir()? {
-        let path = entry?.path();
-        let name = path.file_name().unwrap_or_default().to_string_lossy();
-        manual.push((name.into_owned(), read(&path)?));
+        let entry = entry?;
+        let path = format!("man/{}.gz", entry.file_name().display());
+        documents.push((path, gzip(&read(&entry.path())?)?));
     }
-    manual.sort();
-    let completions = [
-        ("bash", "usr/share/bash-completion/completions/mqtt-bridge"),
-        ("zsh", "usr/share/zsh/vendor-completions/_mqtt-bridge"),
-        (
-            "fish",
-            "usr/share/fish/vendor_completions.d/mqtt-bridge.fish",
-        ),
-    ];
-    let completions = completions.map(|(shell, path)| {
+    for (shell, name) in [
+        ("bash", "mqtt-bridge"),
+        ("zsh", "_mqtt-bridge"),
+        ("fish", "mqtt-bridge.fish"),
+    ] {
         let script = output(Command::new(&program).args(["completions", shell]))?.stdout;
-        Ok((path, script))
-    });
-    Ok(Documents {
-        manual,
-        completions: completions.into_iter().collect::<Result<_>>()?,
-    })
+        documents.push((format!("completions/{name}"), script));
+    }
+    Ok(documents)
 }
 
-/// An archive for machines without Debian packages.
-fn archive(build: &Build, documents: &Documents, licences: &str, name: &str) -> Result<Vec<u8>> {
-    let files = Tree::new()?;
-    files.program("mqtt-bridge", build.program.as_slice())?;
+/// The files of the archive. `[package.metadata.deb]` of the program takes some of them from there.
+fn files(build: &Build, documents: &[(String, Vec<u8>)], licences: &str) -> Result<Tree> {
+    let files = Tree::new(root().join(format!("target/{}/dist/files", build.target)))?;
+    files.program("mqtt-bridge", read(&build.path)?)?;
     for document in ["README.md", "CHANGELOG.md"] {
         files.file(document, read(&root().join(document))?)?;
     }
@@ -272,20 +241,29 @@ fn archive(build: &Build, documents: &Documents, licences: &str, name: &str) -> 
     files.copy(&root().join("docs/adr"), "docs/adr")?;
     files.copy(&root().join("docs/src"), "docs/src")?;
     files.copy(&root().join("config"), "config")?;
-    for (page, text) in &documents.manual {
-        files.file(&format!("man/{page}"), text)?;
+    for (path, bytes) in documents {
+        files.file(path, bytes)?;
     }
-    for (path, script) in &documents.completions {
-        let name = path.rsplit('/').next().unwrap_or_default();
-        files.file(&format!("completions/{name}"), script)?;
-    }
-    gzip(&files.tar(name)?)
+    Ok(files)
+}
+
+/// The package for Debian and Ubuntu. Call [`files`] first.
+fn debian_package(target: &str, report: &mut Report) -> Result<Vec<u8>> {
+    let package = tempfile::Builder::new().suffix(".deb").tempfile()?;
+    let arguments = format!(
+        "--locked --package mqtt-bridge --profile dist --target {target} --no-build --no-strip \
+         --compress-type gzip --compress-system --output"
+    );
+    let step = TaskStep::new("Debian package", "cargo-deb", &arguments).args([package.path()]);
+    // So equal files give an equal package.
+    report.run(step.env("SOURCE_DATE_EPOCH", "0"))?;
+    read(package.path())
 }
 
 /// Builds the static program of the packages for this machine, and returns its path.
 pub fn static_program() -> Result<PathBuf> {
     let target = format!("{}-unknown-linux-musl", std::env::consts::ARCH);
-    provide_standard_library(&target)?;
+    require_standard_library(&target)?;
     Ok(build(&target, &mut Report::new(false))?.path)
 }
 

@@ -1,27 +1,30 @@
-//! The files of a package in a temporary folder, with modes that do not depend on the machine.
+//! The files of an archive in a folder, with modes that do not depend on the machine.
 
 use std::fs::{self, Permissions};
 use std::io::Write as _;
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
 use flate2::{Compression, GzBuilder};
-use tempfile::TempDir;
 
-/// The files of a package.
+/// The files of an archive.
 #[derive(Debug)]
-pub(super) struct Tree(TempDir);
+pub(super) struct Tree(PathBuf);
 
 impl Tree {
-    pub(super) fn new() -> Result<Self> {
-        let tree = Self(tempfile::tempdir()?);
-        fs::set_permissions(tree.path(), Permissions::from_mode(0o755))?;
-        Ok(tree)
+    /// An empty tree in `folder`, whose earlier content is deleted.
+    pub(super) fn new(folder: PathBuf) -> Result<Self> {
+        if folder.exists() {
+            fs::remove_dir_all(&folder)?;
+        }
+        fs::create_dir_all(&folder)?;
+        fs::set_permissions(&folder, Permissions::from_mode(0o755))?;
+        Ok(Self(folder))
     }
 
-    pub(super) fn path(&self) -> &Path {
-        self.0.path()
+    fn path(&self) -> &Path {
+        &self.0
     }
 
     /// Adds a file that everyone can read.
@@ -32,11 +35,6 @@ impl Tree {
     /// Adds a file that everyone can run.
     pub(super) fn program(&self, path: &str, bytes: impl AsRef<[u8]>) -> Result<()> {
         self.add(path, 0o755, Some(bytes.as_ref()))
-    }
-
-    /// Adds a folder that only its owner and its group can read.
-    pub(super) fn private_folder(&self, path: &str) -> Result<()> {
-        self.add(path, 0o750, None)
     }
 
     /// Adds a copy of each file below `folder`, with the same names below `path`.
