@@ -72,7 +72,9 @@ pub(crate) fn other(build: &str) -> Result<(String, PathBuf)> {
 
 fn optimized(cargo: &mut Command) -> Result<PathBuf> {
     let output = cargo
-        .args(["build", "--profile", "dist", "-p", "bridge", "--bins"])
+        .args(["build", "--profile", "dist", "--bins"])
+        // In earlier revisions, the package has another name.
+        .args(["--manifest-path", "crates/bridge/Cargo.toml"])
         .args(["--no-default-features", "--locked"])
         .args(["--message-format", "json-render-diagnostics"])
         .stderr(Stdio::inherit())
