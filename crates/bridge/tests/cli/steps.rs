@@ -3,7 +3,7 @@
 use crate::{bridge, folder_with, said};
 
 const ALARMS: &str = r#"bridge: { id: plant-7 }
-data_dir: /var/lib/bridge
+data_dir: /var/lib/mqtt-bridge
 sessions:
   plant: { url: "mqtt://localhost:1883", client_id: plant-7 }
   cloud: { url: "mqtt://localhost:1884", client_id: plant-7-up }

@@ -22,7 +22,7 @@ const ADMIN_TOKEN: &str = "token-of-the-administrator";
 /// A command for helm. It runs in the folder of the chart, so the name of the chart is `.`.
 pub fn helm() -> Command {
     let mut helm = program("helm");
-    helm.current_dir(root().join("config/helm/bridge"));
+    helm.current_dir(root().join("config/helm/mqtt-bridge"));
     helm
 }
 
@@ -157,7 +157,7 @@ impl ApiServer {
     pub async fn install_pair(&self, namespace: &str, id: &str) -> PathBuf {
         let config = json!({
         "bridge": { "id": id },
-        "data_dir": "/var/lib/bridge",
+        "data_dir": "/var/lib/mqtt-bridge",
         "monitor": { "listen": "0.0.0.0:9090" },
         "lease": { "store": "kubernetes" },
         })
