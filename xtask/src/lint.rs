@@ -4,25 +4,29 @@ use std::fs;
 
 use anyhow::Result;
 
-use crate::setup::{self, BUILD, Consent, LINTS};
+use crate::setup::{self, BUILD, LINTS};
 use crate::step::{Report, TaskStep, root};
 
 /// Runs all checks, also after one has failed.
 pub(crate) fn run() -> Result<()> {
     let mut report = Report::new(true);
     report.time("installation", || {
-        setup::provide(&[BUILD, LINTS].concat(), Consent::Ask).map(drop)
+        setup::provide(&[BUILD, LINTS].concat()).map(drop)
     })?;
     report.run(TaskStep::cargo("format", "fmt --all --check"))?;
     // Advisories change without a change here, and need the network: see docs/releasing.md.
     let deny = "deny --locked check --hide-inclusion-graph --allow duplicate licenses bans sources";
     report.run(TaskStep::cargo("dependencies", deny))?;
     // The result must not depend on other linters that happen to be installed, or on a folder `.git`.
-    let mut workflows = TaskStep::new("workflows", setup::actionlint(), "-shellcheck= -pyflakes=");
+    let mut workflows = TaskStep::new("workflows", "actionlint", "-shellcheck= -pyflakes=");
     for file in fs::read_dir(root().join(".github/workflows"))? {
         workflows = workflows.args([file?.path()]);
     }
     report.run(workflows)?;
+    let install = "ci --ignore-scripts --no-audit --no-fund --prefer-offline";
+    report.run(npm("page tools", install))?;
+    report.run(npm("page format", "run check-format"))?;
+    report.run(npm("page types", "run check-types"))?;
     // In this folder, a link that leaves the book is dead, as on a web server.
     let book = root().join("target/site/bridge/book");
     report.run(TaskStep::new("book", "mdbook", "build docs --dest-dir").args([&book]))?;
@@ -34,4 +38,11 @@ pub(crate) fn run() -> Result<()> {
                   --lib --bins --examples --test * -- -D warnings";
     report.run(TaskStep::cargo("lints", clippy))?;
     report.finish()
+}
+
+/// Runs npm for the `package.json` of the operator's page.
+fn npm(name: &'static str, arguments: &str) -> TaskStep {
+    let arguments = format!("--prefix crates/dlq-admin --no-update-notifier {arguments}");
+    TaskStep::new(name, "npm", &arguments)
+        .env("npm_config_cache", setup::cache_folder().join("npm"))
 }
