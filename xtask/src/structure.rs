@@ -1,148 +1,166 @@
-//! Checks that no files of a crate import each other in a circle, nor the folders at its top.
-//!
-//! It reads the paths that begin with `crate::` or `super::`. A name that `lib.rs` exports counts
-//! for the module that has it. Tests may import anything.
+//! Tests of the rules for the sources: which code imports which, and which tests are in the gate.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use proc_macro2::{TokenStream, TokenTree};
+use quote::ToTokens as _;
+use syn::parse::{ParseStream, Parser};
+use syn::visit::{self, Visit};
+use syn::{Attribute, Ident, ItemFn, ItemMod, ItemUse, Token, UseTree};
+
 use crate::step::root;
+use crate::test::programs::rust_files;
 
 /// For each module, the modules that it imports.
 type Imports = BTreeMap<String, BTreeSet<String>>;
 
-fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> {
-    folder.read_dir().unwrap().map(|it| it.unwrap().path())
+/// The names that follow `crate::` in a path.
+type ItemPath = Vec<String>;
+
+/// What the tests have to know of one file.
+#[derive(Debug, Default)]
+struct Source {
+    /// The module in which the visitor is.
+    module: ItemPath,
+    /// The paths in `use`, and all others that begin with `crate` or `super`. Tests may import anything.
+    paths: Vec<ItemPath>,
+    /// The path behind each name that `use` brings in.
+    used_names: BTreeMap<String, ItemPath>,
+    tests_of_the_gate: Vec<String>,
+    ignores: Vec<TokenStream>,
 }
 
-fn is_word(c: char) -> bool {
-    c.is_alphanumeric() || c == '_'
+impl Source {
+    fn add_path(&mut self, path: ItemPath) {
+        if !self.module.iter().any(|it| it == "tests") {
+            self.paths.push(path);
+        }
+    }
+
+    fn add_use(&mut self, base: &[String], tree: &UseTree) {
+        let (name, alias) = match tree {
+            UseTree::Path(it) => return self.add_use(&follow(base.into(), &it.ident), &it.tree),
+            UseTree::Group(it) => return it.items.iter().for_each(|it| self.add_use(base, it)),
+            UseTree::Glob(_) => return self.add_path(base.into()),
+            UseTree::Name(it) => (&it.ident, &it.ident),
+            UseTree::Rename(it) => (&it.ident, &it.rename),
+        };
+        let path = follow(base.into(), name);
+        self.used_names.insert(alias.to_string(), path.clone());
+        self.add_path(path);
+    }
+
+    /// The arguments of macros and attributes have no fixed syntax, so this tries each position.
+    fn scan(&mut self, input: ParseStream) -> syn::Result<()> {
+        while !input.is_empty() {
+            if input.peek(Token![crate]) || input.peek(Token![super]) {
+                if let Ok(tree) = input.fork().parse() {
+                    self.add_use(&self.module.clone(), &tree);
+                }
+                input.parse().iter().for_each(|it| self.visit_expr_path(it));
+            } else if input.peek(Token![#]) && input.peek2(syn::token::Bracket) {
+                let all = input.call(Attribute::parse_outer);
+                all.iter().flatten().for_each(|it| self.visit_attribute(it));
+            } else if let Some(text) = input.parse::<Option<syn::LitStr>>()? {
+                text.parse().iter().for_each(|path| self.visit_path(path));
+            } else if let TokenTree::Group(group) = input.parse()? {
+                self.visit_token_stream(&group.stream());
+            }
+        }
+        Ok(())
+    }
 }
 
-/// The code of a file, without comments and tests.
-fn code(path: &Path) -> String {
-    let text = fs::read_to_string(path).unwrap();
-    let text = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
-    let lines = text.lines().filter(|it| !it.trim().starts_with("//"));
-    lines.collect::<Vec<_>>().join("\n")
+impl Visit<'_> for Source {
+    fn visit_item_mod(&mut self, item: &ItemMod) {
+        self.module.push(item.ident.to_string());
+        visit::visit_item_mod(self, item);
+        self.module.pop();
+    }
+
+    fn visit_item_use(&mut self, item: &ItemUse) {
+        self.add_use(&self.module.clone(), &item.tree);
+    }
+
+    fn visit_path(&mut self, path: &syn::Path) {
+        let names = path.segments.iter().map(|it| &it.ident);
+        if names.clone().any(|it| it == "crate" || it == "super") {
+            self.add_path(names.fold(self.module.clone(), follow));
+        }
+        visit::visit_path(self, path);
+    }
+
+    fn visit_item_fn(&mut self, item: &ItemFn) {
+        let names = item.attrs.iter().filter_map(|it| it.path().segments.last());
+        let has = |name| names.clone().any(|it| it.ident == name);
+        if has("test") && !has("ignore") {
+            self.tests_of_the_gate.push(item.sig.ident.to_string());
+        }
+        visit::visit_item_fn(self, item);
+    }
+
+    fn visit_attribute(&mut self, attribute: &Attribute) {
+        if attribute.path().is_ident("ignore") {
+            self.ignores.push(attribute.meta.to_token_stream());
+        }
+        visit::visit_attribute(self, attribute);
+    }
+
+    fn visit_token_stream(&mut self, tokens: &TokenStream) {
+        // `syn` reports here what it could not parse in brackets, such as `#[$name]`.
+        Parser::parse2(|input: ParseStream| self.scan(input), tokens.clone()).ok();
+    }
 }
 
-/// The first name of each path at the beginning of `text`: `{a::{b, c}, d}` has `a` and `d`.
-fn first_names(text: &str) -> Vec<String> {
-    let word = |text: &str| text.trim().chars().take_while(|c| is_word(*c)).collect();
-    let Some(list) = text.strip_prefix('{') else {
-        return vec![word(text)];
+/// Follows one name of a path.
+fn follow(mut path: ItemPath, name: &Ident) -> ItemPath {
+    match name.to_string().as_str() {
+        "crate" => path.clear(),
+        "super" => drop(path.pop()),
+        "self" => {}
+        name => path.push(name.to_owned()),
+    }
+    path
+}
+
+/// The files below `folder`, by the path of their module.
+fn sources(folder: &Path) -> BTreeMap<ItemPath, Source> {
+    let read = |file: PathBuf| {
+        let place = file.strip_prefix(folder).unwrap().with_extension("");
+        let mut source = Source::default();
+        let names = place.iter().filter(|_| place != Path::new("lib"));
+        source.module = names.map(|it| it.display().to_string()).collect();
+        let code = syn::parse_file(&fs::read_to_string(&file).unwrap());
+        source.visit_file(&code.unwrap_or_else(|error| panic!("{}: {error}", file.display())));
+        (source.module.clone(), source)
     };
-    let (mut names, mut depth) = (vec![word(list)], 0);
-    for (at, c) in list.char_indices() {
-        match c {
-            '{' => depth += 1,
-            '}' if depth == 0 => break,
-            '}' => depth -= 1,
-            ',' if depth == 0 => names.push(word(&list[at + 1..])),
-            _ => {}
-        }
-    }
-    names
+    rust_files(folder).unwrap().into_iter().map(read).collect()
 }
 
-/// Adds the names that `path` takes from the top of its crate, which is `depth` levels above it.
-fn add_names(path: &Path, depth: usize, names: &mut BTreeSet<String>) {
-    if path.file_stem().is_some_and(|name| name == "tests") {
-        return;
-    }
-    if path.is_dir() {
-        entries(path).for_each(|below| add_names(&below, depth + 1, names));
-    } else if path.extension().is_some_and(|it| it == "rs") {
-        let code = code(path);
-        for start in ["crate::".to_owned(), "super::".repeat(depth)] {
-            let paths = code.match_indices(&start).map(|(at, _)| at + start.len());
-            names.extend(paths.flat_map(|at| first_names(&code[at..])));
-        }
-    }
-}
-
-fn imports(src: &Path) -> Imports {
-    let mut all = Imports::new();
-    for path in entries(src) {
-        let module = path.file_stem().unwrap().to_str().unwrap().to_owned();
-        add_names(&path, 1, all.entry(module).or_default());
-    }
-    all.retain(|module, _| !["lib", "main", "bin", "testing"].contains(&module.as_str()));
-    let mut owners: BTreeMap<_, _> = all.keys().map(|it| (it.clone(), it.clone())).collect();
-    let library = Some(src.join("lib.rs")).filter(|it| it.exists());
-    let library = format!("\n{}", library.map(|it| code(&it)).unwrap_or_default());
-    for export in library
-        .replace("\npub use ", "\nuse ")
-        .split("\nuse ")
-        .skip(1)
-    {
-        let statement = export.split(';').next().unwrap();
-        let mut words = statement.split(|c| !is_word(c)).filter(|it| *it != "self");
-        if let Some(module) = words
-            .find(|it| !it.is_empty())
-            .filter(|it| all.contains_key(*it))
-        {
-            for name in words.filter(|it| !it.is_empty()) {
-                owners.entry(name.to_owned()).or_insert(module.to_owned());
-            }
-        }
-    }
-    for (module, names) in &mut all {
-        let modules = names.iter().filter_map(|name| owners.get(name));
-        *names = modules.filter(|it| *it != module).cloned().collect();
-    }
-    all
-}
-
-/// The paths in a `use` statement: `a::{b, c::d}` has `a::b` and `a::c::d`.
-fn paths_in(tree: &str) -> Vec<String> {
-    let (mut paths, mut prefixes, mut path) = (Vec::new(), Vec::new(), String::new());
-    for c in tree.chars().chain([',']).filter(|c| !c.is_whitespace()) {
-        match c {
-            '{' => prefixes.push(std::mem::take(&mut path)),
-            ',' | '}' => {
-                paths.push(prefixes.concat() + &std::mem::take(&mut path));
-                prefixes.pop_if(|_| c == '}');
-            }
-            _ => path.push(c),
-        }
-    }
-    paths
-}
-
-/// Adds the code of each file below `path`, under the path of its module.
-fn add_files(path: &Path, parent: &str, files: &mut BTreeMap<String, String>) {
-    let module = format!("{parent}{}::", path.file_stem().unwrap().to_str().unwrap());
-    if path.is_dir() {
-        entries(path).for_each(|below| add_files(&below, &module, files));
-    } else if path.extension().is_some_and(|it| it == "rs") && !module.contains("tests::") {
-        files.insert(module, code(path));
-    }
-}
-
-/// The imports between files. A file and the files in its folder are one unit, so they may use each other.
-fn file_imports(src: &Path) -> Imports {
-    let mut files = BTreeMap::new();
-    entries(src).for_each(|path| add_files(&path, "crate::", &mut files));
-    let imported_by = |module: &String, code: &str| {
-        let statements = code.split("use ").skip(1);
-        let paths = statements.flat_map(|it| paths_in(it.split(';').next().unwrap()));
-        let targets = paths.filter_map(|path| {
-            let ups = path.matches("super::").count();
-            let path = match module.rmatch_indices("::").nth(ups).filter(|_| ups > 0) {
-                Some((end, _)) => format!("{}::{}::", &module[..end], path.replace("super::", "")),
-                None => format!("{path}::"),
+/// The circles between the modules at the top of a crate, and those between its files. A file and the
+/// files in its folder may use each other. A name that `lib.rs` exports counts for the module that has it.
+fn import_circles(src: &Path) -> [Imports; 2] {
+    let files = sources(src);
+    let exported = |name| files.get([].as_slice())?.used_names.get(name);
+    let file_of = |path: &[String]| files.keys().rfind(|file| path.starts_with(file));
+    let (mut of_tops, mut of_files) = (Imports::new(), Imports::new());
+    for (from, source) in &files {
+        for path in &source.paths {
+            let declared = file_of(path).filter(|it| !it.is_empty());
+            let to = declared.or_else(|| file_of(exported(path.first()?)?));
+            let Some(to) = to.filter(|to| !to.starts_with(from) && !from.starts_with(to)) else {
+                continue;
             };
-            files.keys().rfind(|file| path.starts_with(*file)).cloned()
-        });
-        let others = targets.filter(|it| !it.starts_with(module) && !module.starts_with(it));
-        others.collect()
-    };
-    let all = files.iter();
-    all.map(|(module, code)| (module.clone(), imported_by(module, code)))
-        .collect()
+            let (file, top) = (from.join("::"), from[0].clone());
+            if top != to[0] && !["main", "bin", "testing"].contains(&top.as_str()) {
+                of_tops.entry(top).or_default().insert(to[0].clone());
+            }
+            of_files.entry(file).or_default().insert(to.join("::"));
+        }
+    }
+    [of_tops, of_files].map(circles)
 }
 
 /// The modules that are in a circle, or between two circles, with their imports.
@@ -159,77 +177,98 @@ fn circles(mut imports: Imports) -> Imports {
     }
 }
 
-fn add_sources(folder: &Path, sources: &mut Vec<PathBuf>) {
-    if folder.join("src").is_dir() {
-        sources.push(folder.join("src"));
-    } else if folder.is_dir() {
-        entries(folder).for_each(|below| add_sources(&below, sources));
-    }
+/// The folders `src` of the crates below `folder`.
+fn src_folders(folder: &str) -> BTreeSet<PathBuf> {
+    let files = rust_files(&root().join(folder)).unwrap();
+    let roots = files.iter().filter_map(|file| file.parent());
+    let roots = roots.filter(|it| it.ends_with("src") && it.with_file_name("Cargo.toml").exists());
+    roots.map(Path::to_owned).collect()
 }
 
 #[test]
 fn no_crate_has_an_import_circle() {
-    let mut sources = vec![root().join("xtask/src"), root().join("xtask/harness/src")];
-    add_sources(&root().join("crates"), &mut sources);
-    assert!(sources.len() > 20, "found only {sources:?}");
-    let found = sources.iter();
-    let found =
-        found.flat_map(|src| [imports(src), file_imports(src)].map(|it| (src, circles(it))));
-    let found: Vec<_> = found.filter(|(_, it)| !it.is_empty()).collect();
-    assert!(found.is_empty(), "{found:#?}");
+    let all = &src_folders("crates") | &src_folders("xtask");
+    assert!(all.len() > 20, "found only {all:?}");
+    for (src, found) in all.iter().map(|src| (src, import_circles(src))) {
+        assert_eq!(found, [Imports::new(), Imports::new()], "{}", src.display());
+    }
+}
+
+/// The modules in the two results of [`import_circles`] for a crate with these files.
+fn circles_in(files: &[(&str, &str)]) -> [String; 2] {
+    let src = tempfile::tempdir().unwrap();
+    fs::create_dir(src.path().join("a")).unwrap();
+    for (file, text) in files {
+        fs::write(src.path().join(file), text).unwrap();
+    }
+    import_circles(src.path()).map(|it| it.into_keys().collect::<Vec<_>>().join(" "))
 }
 
 #[test]
 fn a_circle_is_found_through_a_folder_and_an_exported_name() {
-    let src = tempfile::tempdir().unwrap();
-    fs::create_dir(src.path().join("a")).unwrap();
-    for (file, text) in [
-        ("lib.rs", "pub use a::{First, Second};"),
+    let found = circles_in(&[
+        ("lib.rs", "pub use a::{First, Other as Second};"),
+        ("a.rs", ""),
         ("a/inner.rs", "use super::super::b::Third;"),
         ("b.rs", "use crate::{c::{X, Y}, Second};"),
-        ("c.rs", "// crate::b\n"),
-    ] {
-        fs::write(src.path().join(file), text).unwrap();
-    }
-    let found = circles(imports(src.path()));
-    assert_eq!(found.keys().collect::<Vec<_>>(), ["a", "b"]);
+        ("c.rs", "/// [`crate::b`]\nmod tests { use crate::b; }"),
+    ]);
+    assert_eq!(found, ["a b", ""]);
 }
 
 #[test]
-fn a_circle_is_found_between_files_in_folders() {
-    let src = tempfile::tempdir().unwrap();
-    fs::create_dir(src.path().join("a")).unwrap();
-    for (file, text) in [
-        ("a.rs", "use crate::a::one::First;"),
-        ("a/one.rs", "use super::{Top, two::{Second, Third}};"),
-        ("a/two.rs", "use crate::a::one;"),
+fn a_circle_is_found_between_files_however_the_path_is_written() {
+    for text in [
+        "use crate::a::one;",
+        "mod inner { use super::super::one::*; }",
+        "type Alias = Vec<super::one::First>;",
+        "call!(name = (crate::a::one::first::<u8>()));",
+        "macro_rules! call { () => { use $crate::a::{one}; } }",
+        "#[serde(with = \"super::one\")] struct Second;",
     ] {
-        fs::write(src.path().join(file), text).unwrap();
+        let found = circles_in(&[
+            ("a.rs", "use crate::a::one::First;"),
+            ("a/one.rs", "use super::{Top, two::{Second, Third}};"),
+            ("a/two.rs", text),
+        ]);
+        assert_eq!(found, ["", "a::one a::two"], "{text}");
     }
-    let found = circles(file_imports(src.path()));
-    let found: Vec<_> = found.keys().collect();
-    assert_eq!(found, ["crate::a::one::", "crate::a::two::"]);
 }
 
 #[test]
 fn only_the_service_knows_the_plugins() {
-    let folder = root().join("crates/plugins");
-    let plugins =
-        entries(&folder).map(|it| format!("\nbridge-{}", it.file_name().unwrap().display()));
+    let plugins = root().join("crates/plugins").read_dir().unwrap();
+    let plugins = plugins.map(|it| format!("\nbridge-{}", it.unwrap().file_name().display()));
     let plugins: Vec<_> = plugins.collect();
-    let mut sources = Vec::new();
-    add_sources(&root().join("crates"), &mut sources);
-    for src in sources {
+    for src in src_folders("crates") {
         let place = src.strip_prefix(root().join("crates")).unwrap();
-        if ["plugins", "service", "testing"]
-            .iter()
-            .any(|it| place.starts_with(it))
-        {
-            continue;
+        let may_know = ["plugins", "service", "testing"];
+        if !may_know.iter().any(|it| place.starts_with(it)) {
+            let manifest = fs::read_to_string(src.with_file_name("Cargo.toml")).unwrap();
+            let shipped = manifest.split("[dev-dependencies]").next().unwrap();
+            let known = plugins.iter().find(|it| shipped.contains(*it));
+            assert_eq!(known, None, "{}", place.display());
         }
-        let manifest = fs::read_to_string(src.with_file_name("Cargo.toml")).unwrap();
-        let shipped = manifest.split("[dev-dependencies]").next().unwrap();
-        let known = plugins.iter().find(|it| shipped.contains(*it));
-        assert_eq!(known, None, "{}", place.display());
+    }
+}
+
+#[test]
+fn each_invariant_has_a_test_with_real_brokers_in_the_gate() {
+    let files = sources(&root().join("crates/bridge/tests/e2e")).into_values();
+    let tests: Vec<_> = files.flat_map(|it| it.tests_of_the_gate).collect();
+    let page = fs::read_to_string(root().join("docs/src/invariants.md")).unwrap();
+    let numbers = page.split("**I").skip(1).map(|rest| &rest[..2]);
+    let untested = numbers.filter(|it| !tests.iter().any(|name| name.contains(&format!("i{it}_"))));
+    assert_eq!(untested.collect::<Vec<_>>(), [""; 0]);
+}
+
+/// An ignored test leaves the gate, so the reason has to say that this is meant.
+#[test]
+fn each_ignored_test_says_why_it_is_not_in_the_gate() {
+    for (module, source) in sources(&root().join("crates")) {
+        for text in source.ignores.iter().map(ToString::to_string) {
+            let is_meant = text.contains("= \"long suite: ") || text.contains("= \"a tool: ");
+            assert!(is_meant, "{}.rs: {text}", module.join("/"));
+        }
     }
 }

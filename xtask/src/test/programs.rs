@@ -22,8 +22,10 @@ pub(super) struct TestProgram {
     folder: PathBuf,
     /// Its root file.
     main: PathBuf,
-    /// Whether plain `cargo test` leaves it out, because it needs more than Rust.
+    /// Whether it needs more than Rust.
     pub(super) needs_servers: bool,
+    /// Whether it is in the crate of a plugin and runs the executable, which cargo does not build for it.
+    pub(super) needs_executable: bool,
 }
 
 /// The programs that have a test with one of `names` in its name.
@@ -66,7 +68,7 @@ pub(super) fn cargo_arguments(programs: &[TestProgram]) -> String {
 }
 
 /// All `.rs` files in `folder` and below it.
-pub(super) fn rust_files(folder: &Path) -> io::Result<Vec<PathBuf>> {
+pub(crate) fn rust_files(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();
@@ -102,7 +104,9 @@ impl TestProgram {
                 main.with_extension("")
             },
             main,
-            needs_servers: !is_tested,
+            // The `cases` of the steps need only the executable.
+            needs_servers: !is_tested && name != "cases",
+            needs_executable: ["cases", "transport"].contains(&name),
         })
     }
 
