@@ -30,6 +30,18 @@ jobs:
           init-shell: none
       - run: .ci/run
 
+  # The command reads the version from Cargo.toml, and gets that Rust from conda-forge.
+  oldest-rust:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: cargo xtask oldest-rust
+
   # The tests with servers need Linux. These cover the journal with its syncs, and the demo runs the whole program.
   macos:
     runs-on: macos-15

@@ -16,6 +16,7 @@ pub mod step;
 mod containers;
 mod lint;
 mod long;
+mod oldest_rust;
 mod release;
 mod screenshots;
 mod simulate;
@@ -34,10 +35,12 @@ use clap::{Args, Parser};
 #[derive(Debug, Parser)]
 #[command(name = "cargo xtask", bin_name = "cargo xtask")]
 enum Task {
-    /// Run the quick tests, all tests of the gate, or single tests; first install what is missing
+    /// Run the quick tests, all tests of the gate, or single tests; first unpack missing servers into the folder target
     Test(test::TestArgs),
-    /// Check the format, the lints, the licences of the dependencies, and the book
+    /// Check the format, the lints, the licences of the dependencies, the page's JavaScript, and the book
     Lint,
+    /// Check that the code compiles with the oldest Rust that Cargo.toml allows
+    OldestRust,
     /// Run the long suite: rates, memory, other brokers, containers, packages and random faults
     Long(long::LongArgs),
     /// Test the Helm chart, the lease and docker-compose.yml in a real Kubernetes and a real Docker
@@ -64,8 +67,8 @@ enum Task {
     Release(release::ReleaseArgs),
     /// Update the descriptions of the admin API and of the configuration file, in `spec` and in the book
     Spec,
-    /// Install the programs that both suites need
-    Setup,
+    /// Unpack the missing programs of both suites into the folder target
+    Setup(setup::SetupArgs),
 }
 
 /// Any arguments, also `--help`. The harness reads them.
@@ -82,13 +85,14 @@ pub fn run() -> Result<()> {
     match Task::parse() {
         Task::Test(args) => test::run(&args),
         Task::Lint => lint::run(),
+        Task::OldestRust => oldest_rust::run(),
         Task::Long(args) => long::run(&args),
         Task::Containers => containers::run(),
         Task::Release(args) => release::run(&args),
         Task::Simulate(args) => simulate::run(&args),
         Task::Dist(args) => dist::run(&args),
         Task::Screenshots => screenshots::run(),
-        Task::Setup => setup::run(),
+        Task::Setup(args) => setup::run(&args),
         // Each message of these runs passes the proxies of the harness.
         Task::Chaos(_) => become_harness(build::Build::Optimized),
         Task::Bench(_)
