@@ -111,7 +111,7 @@ pub(crate) fn run(args: &ReleaseArgs) -> Result<()> {
     keep_descriptions(&spec)?;
     // Later versions have to read the data of this one. The gate uses the same build.
     let keep = "test --workspace --all-features --locked --test e2e keep_the_data -- --ignored";
-    report.run(TaskStep::cargo("data", keep).env("RELEASE", &version.to_string()))?;
+    report.run(TaskStep::cargo("data", keep).env("RELEASE", version.to_string()))?;
     report.run(TaskStep::new("gate", "bash", ".ci/run"))?;
     report.run(TaskStep::cargo("long suite", "xtask long"))?;
     git("add --all")?;
