@@ -7,34 +7,12 @@ mod selection;
 
 use std::fs;
 
-use bridge_testkit::{Installation, Mosquitto, PortLease, RawProperty, RawPublish, TestConfig};
+use bridge_testkit::{Mosquitto, RawProperty, RawPublish, TestConfig};
 use serde_json::Value;
 
-use crate::admin::api::{Admin, put_token};
-use crate::admin::site::{Said, run};
-use crate::fixture::{BRIDGE, Line, publish, until_drained};
+use crate::fixture::{CommandOutput, Fixture, assert_says};
 
 const ARCHIVE: &str = "archive: { keep: 24h }";
-
-/// Runs a command through the socket in the data folder.
-pub(crate) async fn command(installation: &Installation, args: &[&str]) -> Said {
-    let config = installation.config_path();
-    run(args, &[("BRIDGE_CONFIG", config.to_str().unwrap())], b"").await
-}
-
-/// The output of a command that has to succeed. `words` has no argument with a space.
-pub(crate) async fn output(installation: &Installation, words: &str) -> String {
-    let said = command(installation, &words.split(' ').collect::<Vec<_>>()).await;
-    assert_eq!(said.code, 0, "{words}: {}", said.all());
-    said.all()
-}
-
-#[track_caller]
-pub(crate) fn assert_says(text: &str, parts: &[&str]) {
-    for part in parts {
-        assert!(text.contains(part), "no {part:?} in:\n{text}");
-    }
-}
 
 fn order(number: u32, temp: u32) -> RawPublish {
     RawPublish::new(
@@ -54,18 +32,17 @@ fn renaming(config: TestConfig) -> TestConfig {
 
 #[tokio::test]
 async fn an_order_is_found_by_its_text_with_nothing_declared_whatever_became_of_it() {
-    let mut line = Line::start(renaming).await;
+    let mut env = Fixture::start(renaming).await;
     let unrouted = RawPublish::new("orders/test", "order 4713");
     let header = RawProperty::user("customer", "Müller-AG");
-    line.publish([unrouted, order(4711, 90), order(4712, 20).with(header)])
+    env.publish([unrouted, order(4711, 90), order(4712, 20).with(header)])
         .await;
-    line.drained(1).await;
-    line.destination.stop().await;
-    line.publish([order(4714, 90)]).await;
-    line.queued(1).await;
+    env.drained(1).await;
+    env.destination.stop().await;
+    env.publish([order(4714, 90)]).await;
+    env.queued(1).await;
 
-    let place = &line.installation;
-    let found = output(place, "find --text 4711").await;
+    let found = env.run("find --text 4711").await;
     assert_says(
         &found,
         &[
@@ -74,28 +51,22 @@ async fn an_order_is_found_by_its_text_with_nothing_declared_whatever_became_of_
         ],
     );
     assert!(!found.contains("\"order\":4712"), "{found}");
+    assert_says(&env.run("find --text 4712").await, &["dropped", "filter"]);
+    assert_says(&env.run("find --text müller-ag").await, &["\"order\":4712"]);
     assert_says(
-        &output(place, "find --text 4712").await,
-        &["dropped", "filter"],
-    );
-    assert_says(
-        &output(place, "find --text müller-ag").await,
-        &["\"order\":4712"],
-    );
-    assert_says(
-        &output(place, "find --text 4713").await,
+        &env.run("find --text 4713").await,
         &["order 4713", "dropped on arrival"],
     );
     assert_says(
-        &output(place, "find --where .order==4714").await,
+        &env.run("find --where .order==4714").await,
         &["\"order\":4714", "queued"],
     );
     // Only the result of the steps has this text.
-    assert_says(&output(place, "find --text 1004714").await, &["queued"]);
-    assert_says(&output(place, "status").await, &["archive"]);
-    assert_says(&output(place, "actions").await, &["search"]);
+    assert_says(&env.run("find --text 1004714").await, &["queued"]);
+    assert_says(&env.run("status").await, &["archive"]);
+    assert_says(&env.run("actions").await, &["search"]);
 
-    let nothing = command(place, &["find", "--text", "9999"]).await;
+    let nothing = env.ask("find --text 9999").await;
     assert_eq!(nothing.code, 1, "{}", nothing.all());
     assert_says(
         &nothing.out,
@@ -105,34 +76,30 @@ async fn an_order_is_found_by_its_text_with_nothing_declared_whatever_became_of_
             "the queues and the dead letters",
         ],
     );
-    let wrong = command(place, &["find", "--where", ".order =="]).await;
+    let wrong = env.ask_with("find --where", ".order ==").await;
     assert_eq!(wrong.code, 2, "{}", wrong.all());
 
-    line.bridge.sigterm();
-    line.bridge.wait().await;
+    env.bridge.stop().await;
     assert_says(
-        &output(place, "find --text 4711").await,
+        &env.run("find --text 4711").await,
         &["\"order\":4711", "delivered"],
     );
 }
 
 #[tokio::test]
 async fn trail_key_reads_the_payload_before_a_transform_renames_its_field() {
-    let line = Line::start(|config| renaming(config).route("trail_key: .order")).await;
-    line.publish([order(4711, 90)]).await;
-    line.drained(1).await;
-    assert_says(
-        &output(&line.installation, "find --key 4711").await,
-        &["delivered"],
-    );
+    let env = Fixture::start(|config| renaming(config).route("trail_key: .order")).await;
+    env.publish([order(4711, 90)]).await;
+    env.drained(1).await;
+    assert_says(&env.run("find --key 4711").await, &["delivered"]);
 }
 
 #[tokio::test]
 async fn without_an_archive_a_search_and_a_resend_say_so() {
-    let line = Line::start(|config| config).await;
-    line.publish([order(4711, 90)]).await;
-    line.drained(1).await;
-    let found = command(&line.installation, &["find", "--text", "4711"]).await;
+    let env = Fixture::start(|config| config).await;
+    env.publish([order(4711, 90)]).await;
+    env.drained(1).await;
+    let found = env.ask("find --text 4711").await;
     assert_says(
         &found.all(),
         &[
@@ -141,28 +108,23 @@ async fn without_an_archive_a_search_and_a_resend_say_so() {
             "there is no archive",
         ],
     );
-    let resent = command(
-        &line.installation,
-        &["resend", "--binding", "out", "--all", "--yes"],
-    )
-    .await;
+    let resent = env.ask("resend --binding out --all --yes").await;
     assert_ne!(resent.code, 0);
     assert_says(&resent.err, &["archive: { keep: 24h }"]);
 }
 
 #[tokio::test]
 async fn a_damaged_block_costs_that_block_and_is_reported() {
-    let mut line = Line::start(|config| config.top(ARCHIVE)).await;
+    let mut env = Fixture::start(|config| config.top(ARCHIVE)).await;
     for number in 0..3 {
-        line.publish([RawPublish::new("t", format!("order-{number}"))])
+        env.publish([RawPublish::new("t", format!("order-{number}"))])
             .await;
-        line.drained(number + 1).await;
+        env.drained(number + 1).await;
         // A search ends the block.
-        output(&line.installation, "find --text order").await;
+        env.run("find --text order").await;
     }
-    line.bridge.sigterm();
-    line.bridge.wait().await;
-    let files = fs::read_dir(line.installation.data_dir().join("archive")).unwrap();
+    env.bridge.stop().await;
+    let files = fs::read_dir(env.installation.data_dir().join("archive")).unwrap();
     let damaged = files.filter_map(|file| {
         let path = file.unwrap().path();
         let mut bytes = fs::read(&path).ok()?;
@@ -172,16 +134,11 @@ async fn a_damaged_block_costs_that_block_and_is_reported() {
         fs::write(path, bytes).ok()
     });
     assert_eq!(damaged.count(), 1);
-    line.bridge.relaunch();
-    line.bridge.ready().await;
+    env.bridge.start_again().await;
 
-    let found = output(&line.installation, "find --text order").await;
+    let found = env.run("find --text order").await;
     assert_says(&found, &["order-0", "order-2", "damaged"]);
-    let resent = command(
-        &line.installation,
-        &["resend", "--binding", "out", "--all", "--yes", "--json"],
-    )
-    .await;
+    let resent = env.ask("resend --binding out --all --yes --json").await;
     assert_says(&resent.all(), &["damaged"]);
     assert_eq!(
         resent.json()["outcomes"]["delivered"],
@@ -193,25 +150,22 @@ async fn a_damaged_block_costs_that_block_and_is_reported() {
 
 #[tokio::test]
 async fn a_viewer_cannot_search_payloads_and_sees_none_in_a_job() {
-    let (source, destination) = tokio::join!(Mosquitto::start(), Mosquitto::start());
-    let port = PortLease::take();
-    let config = TestConfig::between(source.url(), destination.url()).top(ARCHIVE).top(format!(
-        "admin: {{ listen: '127.0.0.1:{}', tokens: {{ desk: {{ role: viewer, token_file: token }} }} }}",
-        port.port()
-    ));
-    let installation = Installation::new(&config);
-    put_token(&installation);
-    let bridge = installation.bridge(BRIDGE).start().await;
-    publish(source.port(), [RawPublish::new("t", "secret-4711")]).await;
-    until_drained(&bridge, 1).await;
-    let dry_run = output(
-        &installation,
-        "resend --binding out --text secret --dry-run",
-    )
-    .await;
+    let builder = Fixture::builder(|config| config.top(ARCHIVE));
+    let builder =
+        builder.with_admin_fields("tokens: { desk: { role: viewer, token_file: token } }");
+    let env = builder.to(Mosquitto::builder()).await;
+    // The socket in the data folder has all rights.
+    let as_owner = async |words| {
+        let said = CommandOutput::of(env.command_with_file(words).spawn().unwrap()).await;
+        assert_eq!(said.code, 0, "{}", said.all());
+        said.all()
+    };
+    env.publish([RawPublish::new("t", "secret-4711")]).await;
+    env.drained(1).await;
+    let dry_run = as_owner("resend --binding out --text secret --dry-run").await;
     assert_says(&dry_run, &["secret-4711"]);
 
-    let viewer = Admin(port.port());
+    let viewer = env.admin();
     for path in [
         "/messages?text=secret",
         "/messages?where=true",
@@ -221,17 +175,10 @@ async fn a_viewer_cannot_search_payloads_and_sees_none_in_a_job() {
     ] {
         assert_eq!(viewer.ask("GET", path, "").await.status, 403, "{path}");
     }
-    let topics = format!(
-        "find --text t --url http://127.0.0.1:{} --token-file {}",
-        port.port(),
-        installation.config_path().with_file_name("token").display()
-    );
-    let topics = run(&topics.split(' ').collect::<Vec<_>>(), &[], b"")
-        .await
-        .all();
+    let topics = env.ask("find --text t").await.all();
     assert_says(&topics, &["delivered", "only topics were searched"]);
     assert!(!topics.contains("secret"), "{topics}");
-    output(&installation, "dead-letters list --text secret").await;
+    as_owner("dead-letters list --text secret").await;
     for path in ["/jobs", "/actions", "/messages"] {
         let answer: Value = viewer.get(path).await;
         assert_ne!(answer["items"], Value::Array(Vec::new()), "{path}");

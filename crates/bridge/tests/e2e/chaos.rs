@@ -60,15 +60,20 @@ fn failure(name: &str, plan: &ChaosPlan) -> Option<String> {
     (!judgement.passed()).then(|| format!("{judgement}\nplan, history and log are in {evidence}"))
 }
 
-/// Fails with all texts that `check` returns for the plans whose transport is built.
+/// Fails with all texts that `check` returns for the plans whose features are built.
 fn check_each(mut plans: Vec<(String, ChaosPlan)>, check: fn(&str, &ChaosPlan) -> Option<String>) {
-    let transports = [
+    let needs = [
         (Profile::Amqp, cfg!(feature = "amqp")),
+        (Profile::Http, cfg!(feature = "http")),
+        (Profile::MeterReplicas, cfg!(feature = "postgres")),
+        (Profile::Postgres, cfg!(feature = "postgres")),
+        (Profile::Redis, cfg!(feature = "redis")),
+        (Profile::Replicas, cfg!(feature = "postgres")),
         (Profile::Kafka, cfg!(feature = "kafka")),
         (Profile::Nats, cfg!(feature = "nats")),
         (Profile::S3, cfg!(feature = "objects")),
     ];
-    plans.retain(|(_, plan)| !transports.contains(&(plan.profile, false)));
+    plans.retain(|(_, plan)| !needs.contains(&(plan.profile, false)));
     let (plans, problems) = (Mutex::new(plans.into_iter()), Mutex::new(Vec::new()));
     let next = || plans.lock().next();
     thread::scope(|scope| {

@@ -5,7 +5,7 @@ mod check;
 mod client_id_collision;
 mod cloud_presets;
 mod credentials;
-pub(crate) mod denied_filters;
+mod denied_filters;
 mod high_latency;
 mod protocols;
 mod subscriptions;

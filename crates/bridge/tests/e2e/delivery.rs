@@ -3,9 +3,8 @@
 mod backpressure;
 mod bundles;
 mod content;
-pub(crate) mod fan_out;
-mod invariants;
-pub(crate) mod restart;
+mod fan_out;
+mod restart;
 mod shutdown;
 mod timeouts;
 mod topic_mapping;

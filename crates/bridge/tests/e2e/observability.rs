@@ -1,5 +1,6 @@
 //! Probes, metrics, alerts, events and the log.
 
+#[cfg(feature = "full")]
 mod alerts;
 mod binding_status;
 mod events;

@@ -5,3 +5,4 @@ mod deferral;
 mod head_of_line;
 mod poison_messages;
 mod reporting;
+mod verdicts;

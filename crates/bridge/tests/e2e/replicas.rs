@@ -2,5 +2,6 @@
 
 mod exclusive;
 pub(crate) mod leave;
+#[cfg(feature = "postgres")]
 mod scaling;
 mod share_group;

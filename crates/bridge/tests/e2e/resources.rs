@@ -1,5 +1,6 @@
 //! The budgets of disk and memory.
 
 mod disk;
+mod disk_faults;
 mod many_routes;
 mod memory;

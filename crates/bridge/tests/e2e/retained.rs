@@ -6,43 +6,59 @@ mod redrive;
 mod replays;
 mod restore;
 mod unavailable;
-pub(crate) mod values;
 
-use bridge_testkit::{Installation, Mosquitto, RawPublish, TestConfig};
+use bridge_testkit::{BindingLedger, Installation, Mosquitto, RawPublish, TestConfig, wait_for};
 
-use crate::fixture::{BRIDGE, Line, TIMEOUT, publish, subscriber, until};
+use crate::fixture::{
+    BRIDGE, Bridge, BridgeBuilder, Fixture, TIMEOUT, publish, subscriber, values, values_below,
+};
 
-/// The topic of a message that marks the end of the retained ones.
-const BEHIND: &str = "behind";
+/// The ways to speak to a source: they differ in how a replay can be recognised.
+const PROTOCOLS: [&str; 3] = [
+    "protocol: 5",
+    "protocol: 3.1.1",
+    "protocol: 3.1.1, bridge_bit: true",
+];
 
-/// The retained messages that a late subscriber at the destination gets.
-async fn retained_at_the_destination(line: &Line) -> Vec<(String, String)> {
-    let mut late = line.subscriber().await;
-    // The broker sends the retained messages at once, and then this later message.
-    publish(line.destination.port(), [RawPublish::new(BEHIND, "")]).await;
-    let mut values = Vec::new();
-    loop {
-        let message = late.recv(TIMEOUT).await.unwrap();
-        if message.topic == BEHIND {
-            break;
-        }
-        assert!(message.retain, "{message:?}");
-        values.push((message.topic.clone(), message.text().to_owned()));
-    }
-    values.sort();
-    values
+/// Starts a bridge with an admin API. `sessions` has the name and the fields of each session, and `routes`
+/// a line for each route.
+async fn start_bridge(sessions: &[(&str, String)], routes: &[&str]) -> Bridge {
+    let session = |(name, fields): &(&str, String)| {
+        format!("{name}: {{ {fields}, reconnect: {{ min: 20ms, max: 200ms }} }}")
+    };
+    let sessions: Vec<_> = sessions.iter().map(session).collect();
+    let (sessions, routes) = (sessions.join("\n  "), routes.join("\n  "));
+    let yaml = format!("sessions:\n  {sessions}\nroutes:\n  {routes}\n");
+    let builder = BridgeBuilder::from_yaml(&yaml).with_admin();
+    builder.ready_at("full").start().await
 }
 
-fn value(topic: &str, value: &str) -> (String, String) {
-    (topic.to_owned(), value.to_owned())
+/// The fields of an MQTT session.
+fn mqtt(name: &'static str, url: &str, more: &str) -> (&'static str, String) {
+    (name, format!("url: {url}, client_id: {name}, {more}"))
+}
+
+/// Publishes `count` retained messages below `prefix`. Every tenth has QoS 0.
+async fn retain(port: u16, prefix: &str, count: usize, payload: &str) {
+    let value = |number| RawPublish::new(format!("{prefix}/{number}"), payload.to_owned());
+    let qos = |number| u8::from(number % 10 != 1);
+    publish(port, (0..count).map(|n| value(n).qos(qos(n)).retained())).await;
+}
+
+/// Waits until a broker has exactly the retained messages of another one.
+async fn until_same_values(port: u16, as_at: u16) {
+    wait_for("both have the same values", TIMEOUT, async || {
+        (values(port).await == values(as_at).await).then_some(())
+    })
+    .await;
 }
 
 #[tokio::test]
 async fn the_newest_value_is_retained_though_the_one_before_it_has_a_higher_qos() {
     for away in [true, false] {
-        let mut line = Line::start(|config| config).await;
+        let mut env = Fixture::start(|config| config).await;
         if away {
-            line.destination.stop().await;
+            env.destination.stop().await;
         }
         let topics: Vec<_> = (0..20).map(|number| format!("s/{number:02}")).collect();
         // Publish the old values first and wait, because the source broker may also change the
@@ -51,16 +67,16 @@ async fn the_newest_value_is_retained_though_the_one_before_it_has_a_higher_qos(
             let values = topics
                 .iter()
                 .map(|topic| RawPublish::new(topic, text).qos(qos).retained());
-            line.publish(values).await;
+            env.publish(values).await;
         }
         if away {
-            line.queued(40).await;
-            line.destination.restart().await;
+            env.queued(40).await;
+            env.destination.restart().await;
         }
-        line.drained(40).await;
-        let newest: Vec<_> = topics.iter().map(|topic| value(topic, "new")).collect();
+        env.drained(40).await;
+        let newest: Vec<_> = topics.iter().map(|topic| format!("{topic}=new")).collect();
         assert_eq!(
-            retained_at_the_destination(&line).await,
+            values_below(env.destination.port(), "").await,
             newest,
             "away: {away}"
         );
@@ -69,53 +85,53 @@ async fn the_newest_value_is_retained_though_the_one_before_it_has_a_higher_qos(
 
 #[tokio::test]
 async fn a_value_cleared_while_the_destination_is_away_is_cleared_there_too() {
-    let mut line = Line::start(|config| config).await;
-    line.publish([
+    let mut env = Fixture::start(|config| config).await;
+    env.publish([
         RawPublish::new("status/pump", "on").retained(),
         RawPublish::new("status/valve", "open").retained(),
     ])
     .await;
-    line.drained(2).await;
+    env.drained(2).await;
     assert_eq!(
-        retained_at_the_destination(&line).await,
-        [value("status/pump", "on"), value("status/valve", "open")]
+        values_below(env.destination.port(), "").await,
+        ["status/pump=on", "status/valve=open"]
     );
-    line.destination.stop().await;
-    line.publish([
+    env.destination.stop().await;
+    env.publish([
         RawPublish::new("status/pump", "").retained(),
         RawPublish::new("status/valve", "shut").retained(),
     ])
     .await;
-    line.queued(2).await;
-    line.destination.restart().await;
-    line.drained(4).await;
+    env.queued(2).await;
+    env.destination.restart().await;
+    env.drained(4).await;
     assert_eq!(
-        retained_at_the_destination(&line).await,
-        [value("status/valve", "shut")]
+        values_below(env.destination.port(), "").await,
+        ["status/valve=shut"]
     );
 }
 
 #[tokio::test]
 async fn a_value_cleared_while_the_destination_is_there_is_cleared_there_too() {
-    let line = Line::start(|config| config).await;
-    line.publish([
+    let env = Fixture::start(|config| config).await;
+    env.publish([
         RawPublish::new("status/pump", "on").retained(),
         RawPublish::new("status/pump", "").retained(),
         RawPublish::new("status/valve", "open").retained(),
     ])
     .await;
-    line.drained(3).await;
+    env.drained(3).await;
     assert_eq!(
-        retained_at_the_destination(&line).await,
-        [value("status/valve", "open")]
+        values_below(env.destination.port(), "").await,
+        ["status/valve=open"]
     );
 }
 
 #[tokio::test]
 async fn a_late_subscriber_gets_what_was_retained() {
-    let line = Line::start(|config| config).await;
-    let mut early = line.subscriber().await;
-    line.publish([
+    let env = Fixture::start(|config| config).await;
+    let mut early = env.subscriber().await;
+    env.publish([
         RawPublish::new("status/pump", "on").retained(),
         RawPublish::new("event/pump", "started"),
     ])
@@ -124,23 +140,23 @@ async fn a_late_subscriber_gets_what_was_retained() {
     let flags: Vec<_> = seen.iter().map(|m| (m.topic.as_str(), m.retain)).collect();
     assert_eq!(flags, [("status/pump", true), ("event/pump", false)]);
     assert_eq!(
-        retained_at_the_destination(&line).await,
-        [value("status/pump", "on")]
+        values_below(env.destination.port(), "").await,
+        ["status/pump=on"]
     );
 }
 
 #[tokio::test]
 async fn a_binding_may_retain_always_or_never() {
     for (policy, topic, kept) in [
-        ("always", "event/pump", vec![value("event/pump", "x")]),
+        ("always", "event/pump", vec!["event/pump=x"]),
         ("never", "status/pump", vec![]),
     ] {
-        let line = Line::start(|config| config.binding(format!("retain: {policy}"))).await;
+        let env = Fixture::start(|config| config.binding(format!("retain: {policy}"))).await;
         let mut message = RawPublish::new(topic, "x");
         message.retain = policy == "never";
-        line.publish([message]).await;
-        line.drained(1).await;
-        let values = retained_at_the_destination(&line).await;
+        env.publish([message]).await;
+        env.drained(1).await;
+        let values = values_below(env.destination.port(), "").await;
         assert_eq!(values, kept, "{policy}");
     }
 }
@@ -159,9 +175,13 @@ async fn a_binding_that_is_new_gets_the_values_that_its_source_has_retained() {
         let mut bridge = installation.bridge(BRIDGE).start().await;
         // Retained messages arrive before this one.
         publish(source.port(), [RawPublish::new("live", "x")]).await;
-        let ledger = until(&bridge, "the live one is delivered", |ledger| {
-            ledger.delivered == ledger.received && ledger.received % 2 == 1
-        })
+        let ledger = BindingLedger::until(
+            &bridge,
+            ("all", "out"),
+            "the live one is delivered",
+            TIMEOUT,
+            |ledger| ledger.delivered == ledger.received && ledger.received % 2 == 1,
+        )
         .await;
         received.push(ledger.received);
         bridge.sigterm();
@@ -184,21 +204,22 @@ async fn a_binding_that_is_new_gets_the_values_that_its_source_has_retained() {
 /// do. Then the broker keeps the retain flag.
 #[tokio::test]
 async fn a_source_on_mqtt_3_1_1_keeps_the_flag_for_a_bridge() {
-    for (bit, expected) in [
-        (true, vec![value("s", "new")]),
-        (false, vec![value("s", "old")]),
-    ] {
+    for (bit, expected) in [(true, vec!["s=new"]), (false, vec!["s=old"])] {
         let source = Mosquitto::start().await;
         publish(source.port(), [RawPublish::new("s", "old").retained()]).await;
-        let line = Line::between(source, Mosquitto::start().await, |config| {
+        let builder = Fixture::builder(|config| {
             config
                 .plant("protocol: 3.1.1")
                 .plant(format!("bridge_bit: {bit}"))
-        })
-        .await;
-        line.drained(1).await;
-        line.publish([RawPublish::new("s", "new").retained()]).await;
-        line.drained(2).await;
-        assert_eq!(retained_at_the_destination(&line).await, expected, "{bit}");
+        });
+        let env = builder.between(source, Mosquitto::start().await).await;
+        env.drained(1).await;
+        env.publish([RawPublish::new("s", "new").retained()]).await;
+        env.drained(2).await;
+        assert_eq!(
+            values_below(env.destination.port(), "").await,
+            expected,
+            "{bit}"
+        );
     }
 }

@@ -5,17 +5,16 @@ use std::fs;
 use bridge_testkit::{RawClient, wait_for};
 use serde_json::Value;
 
-use super::site::{Said, Site, path, run};
-use crate::fixture::TIMEOUT;
+use crate::fixture::{CommandOutput, Fixture, SHORT_DEFERRAL, TIMEOUT, assert_says, run};
 
 const ALICE: &str = "the-token-of-alice-0123";
 
-async fn command(words: &str) -> Said {
+async fn command(words: &str) -> CommandOutput {
     run(&words.split(' ').collect::<Vec<_>>(), &[], b"").await
 }
 
 /// Each action as "who action", the oldest first.
-fn actions(listed: &Said) -> Vec<String> {
+fn actions(listed: &CommandOutput) -> Vec<String> {
     let text = |action: &Value, field| action[field].as_str().unwrap().to_owned();
     let listed = listed.json();
     let items = listed["items"].as_array().unwrap().iter().rev();
@@ -30,52 +29,43 @@ fn actions(listed: &Said) -> Vec<String> {
 #[tokio::test]
 async fn actions_have_names_and_a_published_checkpoint_shows_that_they_were_removed() {
     let auditor = tempfile::tempdir().unwrap();
-    let [key, public, kept] = ["key", "public", "kept"].map(|name| path(auditor.path(), name));
+    let [key, public, kept] =
+        ["key", "public", "kept"].map(|name| format!("{}/{name}", auditor.path().display()));
     assert_eq!(
         command(&format!("trail keygen {key} {public}")).await.code,
         0
     );
     assert_ne!(command(&format!("trail keygen {key} {kept}")).await.code, 0);
-    let mut site = Site::start(|port| {
-        format!(
-            "admin: {{ listen: \"127.0.0.1:{port}\", token_file: token, \
-             tokens: {{ alice: {{ role: admin, token: {ALICE} }} }} }}\n\
-             trail: {{ signing_key: {key}, checkpoints: {{ binding: all/out, topic: good/audit }} }}"
-        )
-    })
-    .await;
-    let (config, data) = (
-        site.installation.config_path(),
-        site.installation.data_dir(),
-    );
+    let checkpoints = "checkpoints: { binding: all/out, topic: good/audit }";
+    let trail = format!("trail: {{ signing_key: {key}, {checkpoints} }}");
+    let tokens =
+        format!("token_file: token, tokens: {{ alice: {{ role: admin, token: {ALICE} }} }}");
+    let builder = Fixture::builder(|config| config.binding(SHORT_DEFERRAL).top(trail));
+    let mut env = builder.with_admin_fields(&tokens).start_denying().await;
+    let (config, data) = (env.installation.config_path(), env.installation.data_dir());
     let (config, data) = (config.display(), data.display());
-    let mut receiver = RawClient::connect(site.destination.port(), "auditor")
+    let mut receiver = RawClient::connect(env.destination.port(), "auditor")
         .await
         .unwrap();
     receiver.subscribe(&[("good/audit", 0)]).await.unwrap();
-    let mut ids = site.refused(&["bad/1", "bad/2"]).await;
+    let mut ids = env.refused(&["bad/1", "bad/2"]).await;
     ids.reverse();
 
-    let delete = ["delete", &ids[0], "--yes", "--url", &site.url()];
+    let delete = ["delete", &ids[0], "--yes", "--url", &env.admin_url()];
     let deleted = run(&delete, &[("BRIDGE_ADMIN_TOKEN", ALICE)], b"").await;
     assert_eq!(deleted.code, 0, "{}", deleted.all());
-    let found = site.ask("find bad/1").await;
-    assert!(
-        found.out.contains("; deleted by alice at 20"),
-        "{}",
-        found.all()
-    );
-    site.bridge.sighup();
+    let found = env.ask("find bad/1").await;
+    assert_says(&found.out, &["; deleted by alice at 20"]);
+    env.bridge.sighup();
     wait_for("the reload is recorded", TIMEOUT, async || {
-        let listed = site.ask("actions --action reload").await;
+        let listed = env.ask("actions --action reload").await;
         listed.out.contains("nothing changed").then_some(())
     })
     .await;
     let shown = command(&format!("dead-letters show {} --data-dir {data}", ids[1])).await;
     assert_eq!((shown.code, shown.err.as_str()), (0, ""));
 
-    site.bridge.sigterm();
-    site.bridge.wait().await;
+    env.bridge.stop().await;
     let deleted = command(&format!("delete {} --yes --offline -c {config}", ids[1])).await;
     assert_eq!(deleted.code, 0, "{}", deleted.all());
     let found = command(&format!("find bad/2 --data-dir {data}")).await;
@@ -86,20 +76,18 @@ async fn actions_have_names_and_a_published_checkpoint_shows_that_they_were_remo
     assert!(found.out.contains(&by_user), "{}", found.all());
     let verify = format!("trail verify --data-dir {data} --public-key {public}");
     let early = command(&verify).await;
-    assert!(early.out.contains("not checked: 1 file"), "{}", early.all());
+    assert_says(&early.out, &["not checked: 1 file"]);
 
     // The next run takes the offline actions into the chain. Then only the chain has them.
-    site.bridge.relaunch();
-    site.bridge.ready().await;
+    env.bridge.start_again().await;
     let all = [
         "alice delete",
         "a signal reload",
         "offline read",
         "offline delete",
     ];
-    assert_eq!(actions(&site.ask("actions --json").await), all);
-    site.bridge.sigterm();
-    site.bridge.wait().await;
+    assert_eq!(actions(&env.ask("actions --json").await), all);
+    env.bridge.stop().await;
     assert_eq!(
         command(&format!("{verify} --json")).await.json()["actions"],
         4
@@ -116,13 +104,9 @@ async fn actions_have_names_and_a_published_checkpoint_shows_that_they_were_remo
     let with_checkpoints = format!("{verify} --checkpoint {kept}");
     let whole = command(&with_checkpoints).await;
     assert_eq!(whole.code, 0, "{}", whole.all());
-    assert!(
-        whole.out.contains("the blocks of 3 checkpoints"),
-        "{}",
-        whole.all()
-    );
+    assert_says(&whole.out, &["the blocks of 3 checkpoints"]);
 
-    let trail = site.installation.data_dir().join("trail");
+    let trail = env.installation.data_dir().join("trail");
     fs::remove_file(trail.join("catalog")).unwrap();
     let files = fs::read_dir(trail)
         .unwrap()
@@ -132,9 +116,5 @@ async fn actions_have_names_and_a_published_checkpoint_shows_that_they_were_remo
     assert_eq!(command(&verify).await.code, 0);
     let cut = command(&with_checkpoints).await;
     assert_eq!(cut.code, 1, "{}", cut.all());
-    assert!(
-        cut.out.contains("the trail does not have this block"),
-        "{}",
-        cut.all()
-    );
+    assert_says(&cut.out, &["the trail does not have this block"]);
 }

@@ -2,37 +2,32 @@
 
 use bridge_testkit::{RawProperty, RawPublish, wait_for};
 
-use super::site::{GRANTING, Site, run};
-use crate::fixture::{TIMEOUT, publish};
-
-fn admin(port: u16) -> String {
-    format!("admin: {{ listen: \"127.0.0.1:{port}\", token_file: token }}")
-}
+use crate::fixture::{Fixture, GRANTING, SHORT_DEFERRAL, TIMEOUT, assert_says, run};
 
 /// Waits until the first message of a search has this state, and returns the answer as text.
-async fn until_state(site: &Site, search: &str, state: &str) -> String {
+async fn until_state(env: &Fixture, search: &str, state: &str) -> String {
     wait_for(state, TIMEOUT, async || {
-        let found = site.ask(&format!("find {search} --json")).await.json();
+        let found = env.json(&format!("find {search}")).await;
         (found["messages"][0]["state"] == state).then_some(())
     })
     .await;
-    site.ask(&format!("find {search}")).await.out
+    env.ask(&format!("find {search}")).await.out
 }
 
 #[tokio::test]
 async fn i30_a_message_is_found_by_its_key_and_its_payload_wherever_it_is() {
-    let mut site = Site::start_with(admin, |config| {
-        let config = config.route("trail_key: .order.id");
+    let builder = Fixture::builder(|config| {
+        let config = config.binding(SHORT_DEFERRAL).route("trail_key: .order.id");
         config.binding("topic: \"erp/{topic}\"")
-    })
-    .await;
+    });
+    let mut env = builder.with_admin().start_denying().await;
     let order = |id: u32| format!(r#"{{"order": {{"id": "ORDER-{id}"}}}}"#);
-    let payload = site.installation.config_path().with_file_name("payload");
+    let payload = env.installation.config_path().with_file_name("payload");
     std::fs::write(&payload, order(4711)).unwrap();
     let by_payload = format!("--payload-file {}", payload.display());
-    assert_eq!(site.ask("bindings pause all/out").await.code, 0);
+    assert_eq!(env.ask("bindings pause all/out").await.code, 0);
     let messages = [4711, 4712].map(|id| RawPublish::new("orders", order(id)));
-    publish(site.source.port(), messages).await;
+    env.publish(messages).await;
 
     for (command, state, lines) in [
         (None, "queued", 1),
@@ -41,24 +36,23 @@ async fn i30_a_message_is_found_by_its_key_and_its_payload_wherever_it_is() {
         (Some("dead-letters redrive --all --yes"), "delivered", 2),
     ] {
         if state == "delivered" {
-            until_state(&site, "--key ORDER-4712", "dead_letter").await;
-            site.destination.reload(GRANTING).await;
+            until_state(&env, "--key ORDER-4712", "dead_letter").await;
+            env.destination.reload(GRANTING).await;
         }
         if let Some(command) = command {
-            assert_eq!(site.ask(command).await.code, 0);
+            assert_eq!(env.ask(command).await.code, 0);
         }
         for search in ["--key ORDER-4711", &by_payload] {
-            let found = until_state(&site, search, state).await;
+            let found = until_state(&env, search, state).await;
             let expected = "ORDER-4711  orders  erp/orders";
             assert_eq!(found.matches(expected).count(), lines, "{found}");
             assert_eq!(found.lines().count(), 1 + lines, "{found}");
         }
     }
-    assert_eq!(site.ask("find --key ORDER-471").await.code, 1);
+    assert_eq!(env.ask("find --key ORDER-471").await.code, 1);
 
-    site.bridge.sigterm();
-    assert!(site.bridge.wait().await.success());
-    let data = site.installation.data_dir();
+    env.bridge.stop().await;
+    let data = env.installation.data_dir();
     let path = data.to_str().unwrap();
     let found = run(
         &["find", "--key", "ORDER-4711", "--data-dir", path],
@@ -66,14 +60,14 @@ async fn i30_a_message_is_found_by_its_key_and_its_payload_wherever_it_is() {
         b"",
     )
     .await;
-    assert!(found.out.contains("delivered"), "{}", found.all());
+    assert_says(&found.out, &["delivered"]);
 
     // A deleted file is named.
     let folder = data.join("trail");
     let mut files = folder.read_dir().unwrap().map(|file| file.unwrap().path());
     let file = files.find(|file| file.extension().is_some()).unwrap();
     std::fs::remove_file(&file).unwrap();
-    let config = site.installation.config_path();
+    let config = env.installation.config_path();
     let find = [
         "find",
         "--key",
@@ -89,26 +83,29 @@ async fn i30_a_message_is_found_by_its_key_and_its_payload_wherever_it_is() {
 
 #[tokio::test]
 async fn i30_messages_that_no_binding_gets_are_found_with_the_reason() {
-    let site = Site::start_with(admin, |config| {
-        let config = config.topics(&["good/#"]).except(&["good/test"]);
+    let builder = Fixture::builder(|config| {
+        let config = config
+            .binding(SHORT_DEFERRAL)
+            .topics(&["good/#"])
+            .except(&["good/test"]);
         let config = config.plant("max_packet_size: 2 KiB");
         let config = config.plant("on_too_large: report");
         config.route("trail_key: order-id")
-    })
-    .await;
+    });
+    let env = builder.with_admin().start_denying().await;
     let header = RawProperty::user("Order-Id", "A-1");
     let messages = [
         RawPublish::new("good/test", "1").with(header),
         RawPublish::new("good/large", vec![0; 5_000]),
     ];
-    publish(site.source.port(), messages).await;
+    env.publish(messages).await;
     for (search, why) in [
         ("good/test", "no route takes its topic"),
         ("--key A-1", "no route takes its topic"),
         ("good/large", "it was larger than max_packet_size"),
     ] {
-        let found = until_state(&site, search, "dropped").await;
+        let found = until_state(&env, search, "dropped").await;
         assert!(found.contains(why), "{found}");
     }
-    assert_eq!(site.ask("find --route all").await.code, 1);
+    assert_eq!(env.ask("find --route all").await.code, 1);
 }

@@ -1,11 +1,11 @@
-//! Neighbours that mean harm: texts that forge, connections that idle, and plans that probe.
+//! Attacks on a bridge: forged texts, idle connections, and plans that probe for secrets.
 
 use std::time::Duration;
 
 use bridge_core::escape::is_unsafe;
 use bridge_testkit::{
-    Behaviour, BridgeProcess, CertificateAuthority, Installation, PortLease, PublishReply, RawAck,
-    RawAckKind, RawPacket, RawProperty, RawPublish, ScriptedBroker, TestConfig, http, wait_until,
+    Behaviour, CertificateAuthority, PortLease, PublishReply, RawAck, RawAckKind, RawPacket,
+    RawProperty, RawPublish, ScriptedBroker, TestConfig, http,
 };
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
@@ -13,8 +13,7 @@ use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use super::api::{Admin, TOKEN};
-use crate::fixture::{BRIDGE, TIMEOUT, said, until, until_live};
+use crate::fixture::{Bridge, BridgeBuilder, Fixture, TIMEOUT, TOKEN, stdout_of};
 
 /// Tries to be a formula, a line of the audit log, a field, and a command for the terminal.
 const FORGERY: &str = "=1*7\" who=root\n2026-01-01T00:00:00.000Z  INFO event=\"audit\" \
@@ -23,64 +22,35 @@ const FORGERY: &str = "=1*7\" who=root\n2026-01-01T00:00:00.000Z  INFO event=\"a
 /// Shorter than every timeout of the listeners, so a timeout cannot have made the room.
 const PROMPTLY: Duration = Duration::from_secs(4);
 
-/// A bridge with an admin API between two scripted brokers.
-struct Neighbourhood {
-    source: ScriptedBroker,
-    _destination: ScriptedBroker,
-    admin: PortLease,
-    installation: Installation,
-    bridge: BridgeProcess,
+type Scripted = Fixture<ScriptedBroker, ScriptedBroker>;
+
+/// Starts a bridge with an admin API, which has these further fields, between two scripted brokers.
+async fn start(builder: BridgeBuilder, admin_fields: &str, destination: Behaviour) -> Scripted {
+    let builder = builder.with_admin_fields(&format!("token: \"${{TOKEN}}\", {admin_fields}"));
+    let builder = builder.process(|it| it.env("SECRET", "hunter2").env("TOKEN", TOKEN));
+    let source = ScriptedBroker::accepting().await;
+    let destination = ScriptedBroker::behaving(destination).await;
+    let env = builder.between(source, destination).await;
+    env.until_live("out", 1).await;
+    env
 }
 
-impl Neighbourhood {
-    async fn start(
-        destination: Behaviour,
-        (admin_fields, args): (&str, &[&str]),
-        config: impl FnOnce(TestConfig) -> TestConfig,
-    ) -> Self {
-        let source = ScriptedBroker::accepting().await;
-        let destination = ScriptedBroker::behaving(destination).await;
-        let admin = PortLease::take();
-        let listen = format!("listen: \"127.0.0.1:{}\"", admin.port());
-        let section = format!("admin: {{ {listen}, token: \"${{TOKEN}}\", {admin_fields} }}");
-        let config = config(TestConfig::between(source.url(), destination.url()).top(section));
-        let installation = Installation::new(&config);
-        let bridge = installation.bridge(BRIDGE).args(args);
-        let bridge = bridge
-            .env("SECRET", "hunter2")
-            .env("TOKEN", TOKEN)
-            .start()
-            .await;
-        until_live(&bridge, "out", 1).await;
-        Self {
-            source,
-            _destination: destination,
-            admin,
-            installation,
-            bridge,
-        }
-    }
+async fn send_a_forgery(source: &ScriptedBroker, topic: &str) {
+    let message = RawPublish::new(topic, FORGERY).id(1);
+    let packet = RawPacket::Publish(message.with(RawProperty::user(FORGERY, FORGERY)));
+    source.send_packet_to_all(&packet).await;
+}
 
-    async fn send(&self, topic: &str) {
-        let mut message = RawPublish::new(topic, FORGERY);
-        message.id = 1;
-        let property = RawProperty::user(FORGERY, FORGERY);
-        message.properties.push(property);
-        let packet = RawPacket::Publish(message);
-        self.source.send_packet_to_all(&packet).await;
-    }
-
-    async fn plan(&self, text: &str) -> (u16, Value) {
-        let bearer = format!("Bearer {TOKEN}");
-        let headers = [
-            ("authorization", bearer.as_str()),
-            ("content-type", "application/yaml"),
-        ];
-        let path = "/api/v1/config/plan";
-        let answer = http::request(self.admin.port(), "POST", path, &headers, text).await;
-        let answer = answer.unwrap();
-        (answer.status, serde_json::from_str(&answer.body).unwrap())
-    }
+async fn plan(bridge: &Bridge, text: &str) -> (u16, Value) {
+    let bearer = format!("Bearer {TOKEN}");
+    let headers = [
+        ("authorization", bearer.as_str()),
+        ("content-type", "application/yaml"),
+    ];
+    let path = "/api/v1/config/plan";
+    let answer = http::request(bridge.admin().0, "POST", path, &headers, text).await;
+    let answer = answer.unwrap();
+    (answer.status, serde_json::from_str(&answer.body).unwrap())
 }
 
 fn assert_harmless(what: &str, text: &str) {
@@ -93,7 +63,7 @@ fn assert_harmless(what: &str, text: &str) {
 }
 
 /// Lets the destination refuse a message that has [`FORGERY`] in each of its texts.
-async fn refusing_a_forgery(log_format: &str) -> Neighbourhood {
+async fn refusing_a_forgery(log_format: &str) -> Scripted {
     let refusing = Behaviour::new().reply(|received| {
         let mut ack = RawAck::new(RawAckKind::PubAck, received.publish.id, 0x99);
         ack.properties
@@ -101,28 +71,26 @@ async fn refusing_a_forgery(log_format: &str) -> Neighbourhood {
         PublishReply::Packet(Box::new(RawPacket::Ack(ack)))
     });
     let args = ["--log-format", log_format, "--log", "debug"];
-    let site = Neighbourhood::start(refusing, ("", &args), |config| config).await;
-    site.send(FORGERY).await;
-    until(&site.bridge, "a dead letter", |ledger| {
-        ledger.dead_letters == 1
-    })
-    .await;
-    site
+    let builder = Fixture::builder(|config| config).process(|it| it.args(args));
+    let env = start(builder, "", refusing).await;
+    send_a_forgery(&env.source, FORGERY).await;
+    env.until("a dead letter", |ledger| ledger.dead_letters == 1)
+        .await;
+    env
 }
 
 #[tokio::test]
 async fn a_refused_message_forges_nothing_in_the_log_in_commands_and_in_exports() {
-    let mut site = refusing_a_forgery("text").await;
-    let admin = Admin(site.admin.port());
+    let mut env = refusing_a_forgery("text").await;
+    let admin = env.admin();
     for path in ["/dead-letters", "/dead-letters/export", "/events"] {
         assert_harmless(path, &admin.ask("GET", path, "").await.body);
     }
     let letters = admin.get("/dead-letters").await;
     assert_eq!(letters["items"][0]["topic"], FORGERY);
-    site.bridge.sigterm();
-    assert!(site.bridge.wait().await.success());
+    env.bridge.stop().await;
 
-    let log = site.bridge.stderr();
+    let log = env.stderr();
     assert_harmless("the log", &log);
     let audit = log.lines().filter(|line| line.contains("event=\"audit\""));
     assert!(
@@ -143,9 +111,9 @@ async fn a_refused_message_forges_nothing_in_the_log_in_commands_and_in_exports(
         "find DATA #",
         "trail export DATA",
     ] {
-        assert_harmless(command, &said(&site.installation, command).await);
+        assert_harmless(command, &stdout_of(&env.installation, command).await);
     }
-    let csv = said(&site.installation, "trail export DATA --format csv").await;
+    let csv = stdout_of(&env.installation, "trail export DATA --format csv").await;
     assert_harmless("CSV", &csv);
     assert!(
         csv.contains(",\"'=1*7") && !csv.contains(",\"=1*7"),
@@ -155,10 +123,9 @@ async fn a_refused_message_forges_nothing_in_the_log_in_commands_and_in_exports(
 
 #[tokio::test]
 async fn the_log_as_json_escapes_a_text_and_keeps_its_value() {
-    let site = refusing_a_forgery("json").await;
-    let logged = || site.bridge.stderr().contains("\"event\":\"refused\"");
-    wait_until("the refusal is logged", TIMEOUT, logged).await;
-    let log = site.bridge.stderr();
+    let env = refusing_a_forgery("json").await;
+    env.until_logged("\"event\":\"refused\"", 1).await;
+    let log = env.stderr();
     assert_harmless("the log", &log);
     let mut events = log
         .lines()
@@ -192,8 +159,8 @@ const IDLE: [&[u8]; 3] = [
 #[tokio::test]
 #[ignore = "long suite: it measures the time of an answer"]
 async fn idle_connections_starve_neither_a_probe_nor_an_operator_nor_a_tap() {
-    let site = Neighbourhood::start(Behaviour::new(), ("", &[]), |config| config).await;
-    let mut tap = TcpStream::connect(("127.0.0.1", site.admin.port()))
+    let env = start(Fixture::builder(|config| config), "", Behaviour::new()).await;
+    let mut tap = TcpStream::connect(("127.0.0.1", env.admin().0))
         .await
         .unwrap();
     let ask =
@@ -202,15 +169,15 @@ async fn idle_connections_starve_neither_a_probe_nor_an_operator_nor_a_tap() {
     let mut tap = BufReader::new(tap).lines();
     assert_eq!(tap.next_line().await.unwrap().unwrap(), "HTTP/1.1 200 OK");
 
-    let _at_monitor = crowd(site.bridge.monitor_port(), 190, &IDLE[..2]).await;
-    let _at_admin = crowd(site.admin.port(), 300, &IDLE).await;
-    let admin = Admin(site.admin.port());
+    let _at_monitor = crowd(env.bridge.monitor_port(), 190, &IDLE[..2]).await;
+    let _at_admin = crowd(env.admin().0, 300, &IDLE).await;
+    let admin = env.admin();
     for _ in 0..3 {
-        let both = async { tokio::join!(site.bridge.get("/livez"), admin.get("/bindings")) };
+        let both = async { tokio::join!(env.get("/livez"), admin.get("/bindings")) };
         let (probe, _) = timeout(PROMPTLY, both).await.expect("both are served");
         assert_eq!(probe.unwrap().status, 200);
     }
-    site.send("seen/by/the/tap").await;
+    send_a_forgery(&env.source, "seen/by/the/tap").await;
     let seen = async {
         let line = async |tap: &mut tokio::io::Lines<_>| tap.next_line().await.unwrap();
         while !line(&mut tap)
@@ -220,7 +187,7 @@ async fn idle_connections_starve_neither_a_probe_nor_an_operator_nor_a_tap() {
         {}
     };
     timeout(TIMEOUT, seen).await.unwrap();
-    assert_eq!(site.bridge.stderr().matches("listener_full").count(), 2);
+    assert_eq!(env.logged("listener_full"), 2);
 }
 
 #[tokio::test]
@@ -230,17 +197,15 @@ async fn connections_that_stop_in_the_tls_handshake_do_not_starve_an_operator() 
     let files = authority.server();
     let (certificate, key) = (files.certificate.display(), files.key.display());
     let tls = format!("tls: {{ certificate_file: {certificate}, key_file: {key} }}");
-    let site = Neighbourhood::start(Behaviour::new(), (&tls, &[]), |config| config).await;
-    let _crowd = crowd(site.admin.port(), 300, &[b"", b"\x16\x03\x01\x02\x00\x01"]).await;
-    let token = site.installation.config_path().with_file_name("token");
-    std::fs::write(&token, TOKEN).unwrap();
+    let env = start(Fixture::builder(|config| config), &tls, Behaviour::new()).await;
+    let _crowd = crowd(env.admin().0, 300, &[b"", b"\x16\x03\x01\x02\x00\x01"]).await;
     let command = format!(
         "jobs show --url https://127.0.0.1:{} --token-file {} --ca-file {}",
-        site.admin.port(),
-        token.display(),
+        env.admin().0,
+        env.token_file().display(),
         authority.certificate().display()
     );
-    let answer = timeout(PROMPTLY * 2, said(&site.installation, &command)).await;
+    let answer = timeout(PROMPTLY * 2, stdout_of(&env.installation, &command)).await;
     assert!(answer.expect("the operator is served").contains("no jobs"));
 }
 
@@ -249,16 +214,17 @@ async fn connections_that_stop_in_the_tls_handshake_do_not_starve_an_operator() 
 #[ignore = "long suite: it measures the time of an answer"]
 async fn bodies_that_never_end_do_not_starve_an_http_source() {
     let (port, destination) = (PortLease::take(), ScriptedBroker::accepting().await);
-    let installation = Installation::with(|monitor| {
-        format!(
-            "bridge: {{ id: test }}\ndata_dir: data\nmonitor: {{ listen: \"127.0.0.1:{monitor}\" }}\n\
-             sessions: {{ web: {{ url: \"http://127.0.0.1:{}\" }}, cloud: {{ url: \"{}\", client_id: c }} }}\n\
-             routes: {{ all: {{ from: {{ session: web, topics: [\"#\"] }}, bindings: {{ out: {{ session: cloud }} }} }} }}",
-            port.port(),
-            destination.url()
-        )
-    });
-    let _bridge = installation.bridge(BRIDGE).start().await;
+    let builder = BridgeBuilder::from_yaml(&format!(
+        "sessions:
+  web: {{ url: 'http://127.0.0.1:{}' }}
+  cloud: {{ url: '{}', client_id: c }}
+routes:
+  all: {{ from: {{ session: web, topics: ['#'] }}, bindings: {{ out: {{ session: cloud }} }} }}
+",
+        port.port(),
+        destination.url()
+    ));
+    let _bridge = builder.start().await;
     let _crowd = crowd(port.port(), 530, &IDLE[2..]).await;
     let answer = timeout(
         PROMPTLY * 2,
@@ -271,13 +237,13 @@ async fn bodies_that_never_end_do_not_starve_an_http_source() {
 #[tokio::test]
 async fn plan_tells_nothing_about_files_and_variables_and_a_reload_does_not_hang_on_a_pipe() {
     let login = |config: TestConfig| config.cloud("username: u").cloud("password: ${SECRET}");
-    let site = Neighbourhood::start(Behaviour::new(), ("", &[]), login).await;
-    let path = site.installation.config_path();
+    let env = start(Fixture::builder(login), "", Behaviour::new()).await;
+    let path = env.installation.config_path();
     let running = std::fs::read_to_string(&path).unwrap();
     let fifo = path.with_file_name("fifo");
     let made = std::process::Command::new("mkfifo").arg(&fifo).status();
     assert!(made.unwrap().success());
-    let (status, same) = site.plan(&running).await;
+    let (status, same) = plan(&env, &running).await;
     assert_eq!(
         (status, &same["changes"], &same["unchecked"]),
         (200, &json!([]), &json!([]))
@@ -319,10 +285,7 @@ async fn plan_tells_nothing_about_files_and_variables_and_a_reload_does_not_hang
         assert!(running.contains(from), "{from}");
         let mut answers = Vec::new();
         for value in values {
-            answers.push(
-                site.plan(&running.replacen(from, &to.replace('?', value), 1))
-                    .await,
-            );
+            answers.push(plan(&env, &running.replacen(from, &to.replace('?', value), 1)).await);
         }
         answers.dedup();
         assert_eq!(
@@ -333,10 +296,10 @@ async fn plan_tells_nothing_about_files_and_variables_and_a_reload_does_not_hang
         assert_ne!(answers[0].1, same, "{to}");
     }
     let with_fifo = running.replace(password, "password_file: fifo");
-    let (_, plan) = site.plan(&with_fifo).await;
+    let (_, plan) = plan(&env, &with_fifo).await;
     assert_eq!(plan["unchecked"], json!(["sessions.cloud.password_file"]));
 
-    let admin = Admin(site.admin.port());
+    let admin = env.admin();
     let reload = async || admin.ask("POST", "/config/reload", "").await;
     std::fs::write(&path, with_fifo).unwrap();
     assert!(reload().await.body.contains("not a regular file"));

@@ -20,18 +20,18 @@ fn command(file: &Path, line: &str) -> Command {
     command
 }
 
-async fn run(file: &Path, line: &str) -> Output {
+async fn output(file: &Path, line: &str) -> Output {
     command(file, line).output().await.unwrap()
 }
 
 async fn json(file: &Path, line: &str) -> Value {
-    let output = run(file, &format!("{line} --json")).await;
+    let output = output(file, &format!("{line} --json")).await;
     serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{line}: {output:?}"))
 }
 
 async fn start(file: &Path) -> Child {
     let bridge = command(file, "run").spawn().unwrap();
-    let is_ready = async || run(file, "health").await.status.success().then_some(());
+    let is_ready = async || output(file, "health").await.status.success().then_some(());
     wait_for("the bridge is ready", TIMEOUT, is_ready).await;
     bridge
 }
@@ -61,14 +61,14 @@ async fn commands_reach_a_bridge_without_a_listener_also_in_a_deep_folder() {
 
     // The socket of a killed bridge stays.
     bridge.kill().await.unwrap();
-    assert_eq!(run(file, "health").await.status.code(), Some(1));
-    assert_eq!(run(file, "status").await.status.code(), Some(3));
+    assert_eq!(output(file, "health").await.status.code(), Some(1));
+    assert_eq!(output(file, "status").await.status.code(), Some(3));
     queued().await.expect("status reads the folder");
 
     let _bridge = start(file).await;
     // A file that is being edited still leads to the bridge.
     installation.edit(|yaml| format!("{yaml}routes: [\n"));
-    assert!(run(file, "health").await.status.success());
+    assert!(output(file, "health").await.status.success());
     assert_eq!(json(file, "bindings resume all/out").await["changed"], true);
     assert_eq!(arrivals.recv(TIMEOUT).await.unwrap().text(), "waits");
     let actions = json(file, "actions").await.to_string();

@@ -8,15 +8,14 @@ use std::time::Instant;
 
 use bridge_core::{Clock as _, SystemClock};
 use bridge_testkit::{
-    BindingLedger, Installation, MessageCollector, Mosquitto, PortLease, RawClient, RawPublish,
-    TestConfig, trickle, wait_for, wait_until,
+    BindingLedger, MessageCollector, Mosquitto, RawClient, RawPublish, trickle, wait_for,
 };
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
 
-use crate::admin::api::{Admin, put_token};
-use crate::archive::{assert_says, command, output};
-use crate::fixture::{BRIDGE, Line, TIMEOUT, until};
+use crate::fixture::{
+    BridgeBuilder, CommandOutput, DESTINATION, Fixture, SOURCE, TIMEOUT, assert_says, stdout_of,
+};
 
 const CUSTOMERS: u64 = 100;
 const ERASED: u64 = 42;
@@ -38,17 +37,12 @@ fn payload(order: u64) -> String {
 }
 
 /// Orders go through `steps` to the binding `all/out`. Other traffic shares its journal and its archive.
-async fn shop(steps: &str) -> Line {
-    let (source, destination) = tokio::join!(Mosquitto::start(), Mosquitto::start());
-    let installation = Installation::with(|monitor| {
-        format!(
-            "bridge: {{ id: test }}
-data_dir: data
-archive: {{ keep: 24h }}
-monitor: {{ listen: '127.0.0.1:{monitor}' }}
+async fn shop(steps: &str) -> Fixture {
+    let builder = BridgeBuilder::from_yaml(&format!(
+        "archive: {{ keep: 24h }}
 sessions:
-  plant: {{ url: '{}', client_id: bridge }}
-  cloud: {{ url: '{}', client_id: bridge }}
+  plant: {{ url: '{SOURCE}', client_id: bridge }}
+  cloud: {{ url: '{DESTINATION}', client_id: bridge }}
 routes:
   all:
     from: {{ session: plant, topics: [orders] }}
@@ -59,27 +53,18 @@ routes:
     from: {{ session: plant, topics: ['t/#'] }}
     delivery: outbox
     bindings: {{ out: {{ session: cloud }} }}
-",
-            source.url(),
-            destination.url()
-        )
-    });
-    let bridge = installation.bridge(BRIDGE).start().await;
-    Line {
-        source,
-        destination,
-        installation,
-        bridge,
-    }
+"
+    ));
+    builder.to(Mosquitto::builder()).await
 }
 
-async fn publish_orders(line: &Line, orders: Range<u64>) {
+async fn publish_orders(env: &Fixture, orders: Range<u64>) {
     for first in orders.clone().step_by(BATCH_SIZE.try_into().unwrap()) {
         let batch = first..orders.end.min(first + BATCH_SIZE);
         let end = batch.end;
-        line.publish(batch.map(|order| RawPublish::new("orders", payload(order))))
+        env.publish(batch.map(|order| RawPublish::new("orders", payload(order))))
             .await;
-        until(&line.bridge, "all have arrived", |it| it.received == end).await;
+        env.until("all have arrived", |it| it.received == end).await;
     }
 }
 
@@ -92,14 +77,14 @@ fn files_below(path: &Path) -> Vec<PathBuf> {
 }
 
 /// Whether a file in a part of the data folder has `text`, as it is or in a frame of Zstandard.
-fn has(line: &Line, part: &str, text: &str) -> bool {
+fn has(env: &Fixture, part: &str, text: &str) -> bool {
     let is_in = |bytes: &[u8]| String::from_utf8_lossy(bytes).contains(text);
     let is_in_frame = |rest: &[u8]| {
         let mut bytes = Vec::with_capacity(4 << 20);
         let frame = &rest[..zstd_safe::find_frame_compressed_size(rest).unwrap_or(0)];
         zstd_safe::decompress(&mut bytes, frame).is_ok() && is_in(&bytes)
     };
-    let mut files = files_below(&line.installation.data_dir().join(part)).into_iter();
+    let mut files = files_below(&env.installation.data_dir().join(part)).into_iter();
     files.any(|path| {
         // The bridge may have deleted the file since it was listed.
         let bytes = fs::read(path).unwrap_or_default();
@@ -110,32 +95,28 @@ fn has(line: &Line, part: &str, text: &str) -> bool {
 }
 
 /// Whether the journal and the archive have the text.
-fn places(line: &Line, text: &str) -> [bool; 2] {
-    ["journal", "archive"].map(|part| has(line, part, text))
+fn places(env: &Fixture, text: &str) -> [bool; 2] {
+    ["journal", "archive"].map(|part| has(env, part, text))
 }
 
 /// Runs `delete`, and returns the counts of its job.
-async fn delete(line: &Line, words: &str) -> Value {
+async fn delete(env: &Fixture, words: &str) -> Value {
     let words = format!("delete {words} --json");
-    let said = command(&line.installation, &words.split(' ').collect::<Vec<_>>()).await;
+    let said = CommandOutput::of(env.command_with_file(&words).spawn().unwrap()).await;
     assert_eq!(said.code, 0, "{}", said.all());
     said.json()["deleted"].clone()
 }
 
 /// Runs `delete` as a job that may take longer than a command of a test may. Returns its counts and
 /// its report.
-async fn delete_many(line: &Line, words: &str) -> (Value, String) {
-    let json = async |words: String| {
-        let words: Vec<_> = words.split(' ').chain(["--json"]).collect();
-        command(&line.installation, &words).await.json()
-    };
-    let job = json(format!("delete {words} --detach")).await;
+async fn delete_many(env: &Fixture, words: &str) -> (Value, String) {
+    let job = env.json(&format!("delete {words} --detach")).await;
     let show = format!("jobs show {}", job["id"].as_str().unwrap());
     let job = wait_for("the end of the job", 60 * TIMEOUT, async || {
-        Some(json(show.clone()).await).filter(|job| job["state"] != "running")
+        Some(env.json(&show).await).filter(|job| job["state"] != "running")
     });
     let deleted = job.await["deleted"].clone();
-    (deleted, output(&line.installation, &show).await)
+    (deleted, env.run(&show).await)
 }
 
 fn counts(waiting: u64, dead_letters: u64, archived: u64) -> Value {
@@ -143,37 +124,37 @@ fn counts(waiting: u64, dead_letters: u64, archived: u64) -> Value {
 }
 
 /// Resumes the binding. Exactly the orders of the other customers arrive, in their order.
-async fn assert_the_others_arrive(line: &Line, orders: Range<u64>, sent: impl Fn(u64) -> String) {
-    let client = RawClient::connect(line.destination.port(), "shop").await;
+async fn assert_the_others_arrive(env: &Fixture, orders: Range<u64>, sent: impl Fn(u64) -> String) {
+    let client = RawClient::connect(env.destination.port(), "shop").await;
     let mut client = client.unwrap();
     client.subscribe(&[("orders", 1)]).await.unwrap();
-    output(&line.installation, "bindings resume all/out").await;
+    env.run("bindings resume all/out").await;
     for order in orders.filter(|order| order % CUSTOMERS != ERASED) {
         assert_eq!(client.recv(TIMEOUT).await.unwrap().text(), sent(order));
     }
-    until(&line.bridge, "none waits", BindingLedger::is_drained).await;
+    env.until("none waits", BindingLedger::is_drained).await;
 }
 
 /// A tenth of the orders is delivered, and the rest waits.
 async fn erase_one_customer(orders: u64) {
-    let (line, delivered) = (shop("").await, orders / 10);
-    publish_orders(&line, 0..delivered).await;
-    line.drained(delivered).await;
-    output(&line.installation, "bindings pause all/out").await;
-    publish_orders(&line, delivered..orders).await;
-    line.queued(orders - delivered).await;
-    let arrived = MessageCollector::start(line.destination.port(), "t/#").await;
+    let (env, delivered) = (shop("").await, orders / 10);
+    publish_orders(&env, 0..delivered).await;
+    env.drained(delivered).await;
+    env.run("bindings pause all/out").await;
+    publish_orders(&env, delivered..orders).await;
+    env.queued(orders - delivered).await;
+    let arrived = MessageCollector::start(env.destination.port(), "t/#").await;
     let (stop, stopped) = oneshot::channel();
-    let traffic = tokio::spawn(trickle(line.source.port(), stopped));
+    let traffic = tokio::spawn(trickle(env.source.port(), stopped));
     arrived.until(1, TIMEOUT).await;
 
     let (secret, all) = (name(ERASED), orders / CUSTOMERS);
     let expected = counts((orders - delivered) / CUSTOMERS, 0, all);
-    let (counted, _) = delete_many(&line, &format!("--text {secret} --dry-run")).await;
+    let (counted, _) = delete_many(&env, &format!("--text {secret} --dry-run")).await;
     assert_eq!(counted, expected);
-    assert_eq!(places(&line, &secret), [true, true]);
+    assert_eq!(places(&env, &secret), [true, true]);
     let (began, before) = (Instant::now(), arrived.distinct());
-    let (_, said) = delete_many(&line, &format!("--text {secret} --yes")).await;
+    let (_, said) = delete_many(&env, &format!("--text {secret} --yes")).await;
     let meanwhile = arrived.distinct() - before;
     println!(
         "{said}after {:?}; {meanwhile} other messages passed",
@@ -198,21 +179,16 @@ async fn erase_one_customer(orders: u64) {
     let tally = arrived.tally();
     assert_eq!((tally.duplicates(), tally.out_of_order()), (0, 0));
 
-    assert_eq!(places(&line, &secret), [false, false]);
-    assert_eq!(places(&line, &name(ERASED + 1)), [true, true]);
+    assert_eq!(places(&env, &secret), [false, false]);
+    assert_eq!(places(&env, &name(ERASED + 1)), [true, true]);
     assert_says(
-        &output(&line.installation, "actions").await,
+        &env.run("actions").await,
         &[&format!("({all} in the archive)")],
     );
-    assert_the_others_arrive(&line, delivered..orders, payload).await;
-    let (rest, _) = delete_many(&line, "--all --dry-run").await;
+    assert_the_others_arrive(&env, delivered..orders, payload).await;
+    let (rest, _) = delete_many(&env, "--all --dry-run").await;
     assert_eq!(rest["archived"], orders - all + published);
-    let data = line.installation.data_dir();
-    output(
-        &line.installation,
-        &format!("trail verify --data-dir {}", data.display()),
-    )
-    .await;
+    stdout_of(&env.installation, "trail verify DATA").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -229,143 +205,116 @@ async fn one_of_100_customers_is_erased_among_a_million_messages_while_traffic_f
 #[tokio::test]
 async fn after_a_kill_in_the_middle_the_same_delete_finds_the_rest() {
     // Only the archive knows the customer of a waiting message.
-    let mut line = shop("transform: '{order, name}'").await;
+    let mut env = shop("transform: '{order, name}'").await;
     let sent = |order| {
         format!(
             r#"{{"order":{order},"name":"{}"}}"#,
             name(order % CUSTOMERS)
         )
     };
-    output(&line.installation, "bindings pause all/out").await;
-    publish_orders(&line, 0..FEW).await;
-    line.queued(FEW).await;
+    env.run("bindings pause all/out").await;
+    publish_orders(&env, 0..FEW).await;
+    env.queued(FEW).await;
     let selection = format!("--where .customer=={ERASED}");
-    output(
-        &line.installation,
-        &format!("delete {selection} --yes --detach"),
-    )
-    .await;
-    let has_begun = || line.bridge.stderr().contains("deleted by job");
-    wait_until("a message is deleted", TIMEOUT, has_begun).await;
-    line.bridge.kill().await;
-    line.bridge.relaunch();
-    line.bridge.ready().await;
+    env.run(&format!("delete {selection} --yes --detach")).await;
+    env.until_logged("deleted by job", 1).await;
+    env.bridge.kill().await;
+    env.bridge.start_again().await;
 
-    let rest = delete(&line, &format!("{selection} --yes")).await;
+    let rest = delete(&env, &format!("{selection} --yes")).await;
     println!("the second job has deleted {rest}");
-    assert_eq!(places(&line, &name(ERASED)), [false, false]);
-    assert_the_others_arrive(&line, 0..FEW, sent).await;
-    let rest = delete(&line, "--all --dry-run").await;
+    assert_eq!(places(&env, &name(ERASED)), [false, false]);
+    assert_the_others_arrive(&env, 0..FEW, sent).await;
+    let rest = delete(&env, "--all --dry-run").await;
     assert_eq!(rest, counts(0, 0, FEW - FEW / CUSTOMERS));
 }
 
 #[tokio::test]
 async fn deleted_dead_letters_are_in_no_file_also_after_redrives_and_without_a_running_bridge() {
     let destination = Mosquitto::builder().config_line("max_packet_size 200");
-    let (source, destination) = tokio::join!(Mosquitto::start(), destination.start());
-    let admin = PortLease::take();
-    let config = TestConfig::between(source.url(), destination.url()).top("archive: { keep: 24h }");
-    let listen = format!(
-        "admin: {{ listen: '127.0.0.1:{}', token_file: token }}",
-        admin.port()
-    );
-    let installation = Installation::new(&config.top(listen));
-    put_token(&installation);
-    let bridge = installation.bridge(BRIDGE).start().await;
-    let mut line = Line {
-        source,
-        destination,
-        installation,
-        bridge,
-    };
+    let builder = Fixture::builder(|config| config.top("archive: { keep: 24h }"));
+    let mut env = builder.with_admin().to(destination).await;
     let large = |topic, customer| RawPublish::new(topic, name(customer).repeat(20));
     let letters = (0..20).map(|_| large("a", 1));
     let others = [large("b", 2), large("c", 3), RawPublish::new("d", name(4))];
-    line.publish(letters.chain(others)).await;
+    env.publish(letters.chain(others)).await;
     let are_refused = |it: &BindingLedger| it.dead_letters == 22 && it.is_drained();
-    until(&line.bridge, "22 are refused", |it| {
-        it.delivered == 1 && are_refused(it)
-    })
-    .await;
+    env.until("22 are refused", |it| it.delivered == 1 && are_refused(it))
+        .await;
     // After the second redrive, a dead letter does not know the id of its original.
     let mut before_refusal = SystemClock::new().wall();
     for _ in 0..2 {
-        output(&line.installation, "bindings pause all/out").await;
-        output(&line.installation, "dead-letters redrive --all --yes").await;
-        line.queued(22).await;
+        env.run("bindings pause all/out").await;
+        env.run("dead-letters redrive --all --yes").await;
+        env.queued(22).await;
         before_refusal = SystemClock::new().wall();
-        output(&line.installation, "bindings resume all/out").await;
-        until(&line.bridge, "all are refused again", are_refused).await;
+        env.run("bindings resume all/out").await;
+        env.until("all are refused again", are_refused).await;
     }
 
     // For dead letters, a time is the time when they were given up.
     let early = format!("--state dead_letter --until {before_refusal} --yes");
-    assert_eq!(delete(&line, &early).await, counts(0, 0, 0));
+    assert_eq!(delete(&env, &early).await, counts(0, 0, 0));
     assert_eq!(
-        delete(&line, "a --state dead_letter --yes").await,
+        delete(&env, "a --state dead_letter --yes").await,
         counts(0, 20, 20)
     );
-    assert_eq!(places(&line, &name(1)), [false, false]);
+    assert_eq!(places(&env, &name(1)), [false, false]);
     assert_eq!(
-        delete(&line, "b --keep-archive --yes").await,
+        delete(&env, "b --keep-archive --yes").await,
         counts(0, 1, 0)
     );
-    assert_eq!(places(&line, &name(2)), [false, true]);
+    assert_eq!(places(&env, &name(2)), [false, true]);
     // The page deletes with this call.
     let all = r#"{"filter": {}, "confirm": true}"#;
-    let answer = Admin(admin.port())
-        .ask("POST", "/dead-letters/delete", all)
-        .await;
+    let answer = env.admin().ask("POST", "/dead-letters/delete", all).await;
     assert_eq!(answer.status, 200, "{answer:?}");
-    assert_eq!(places(&line, &name(3)), [false, true]);
+    assert_eq!(places(&env, &name(3)), [false, true]);
     // The archive knows no bindings, so this must not select all of it.
-    assert_eq!(delete(&line, "--binding out --yes").await, counts(0, 0, 0));
-    let delivered = ["delete", "--state", "delivered", "--yes"];
-    assert_eq!(command(&line.installation, &delivered).await.code, 2);
+    assert_eq!(delete(&env, "--binding out --yes").await, counts(0, 0, 0));
+    let delivered = "delete --state delivered --yes";
+    assert_eq!(env.ask(delivered).await.code, 2);
 
-    line.destination.stop().await;
-    line.publish([RawPublish::new("d", name(4))]).await;
-    line.queued(1).await;
-    line.bridge.sigterm();
-    line.bridge.wait().await;
-    assert_eq!(places(&line, &name(4)), [true, true]);
-    assert_eq!(delete(&line, "d --offline --yes").await, counts(1, 0, 2));
-    assert_eq!(places(&line, &name(4)), [false, false]);
-    assert_eq!(places(&line, &name(3)), [false, true]);
+    env.destination.stop().await;
+    env.publish([RawPublish::new("d", name(4))]).await;
+    env.queued(1).await;
+    env.bridge.stop().await;
+    assert_eq!(places(&env, &name(4)), [true, true]);
+    assert_eq!(delete(&env, "d --offline --yes").await, counts(1, 0, 2));
+    assert_eq!(places(&env, &name(4)), [false, false]);
+    assert_eq!(places(&env, &name(3)), [false, true]);
 }
 
 #[tokio::test]
 async fn a_key_also_deletes_the_copy_at_a_route_that_has_no_keys() {
-    let line = shop("").await;
-    line.installation.edit(|text| {
+    let env = shop("").await;
+    env.installation.edit(|text| {
         text.replace("topics: ['t/#']", "topics: ['t/#', orders]")
             .replace("steps: []", "trail_key: .customer")
     });
-    output(&line.installation, "reload").await;
+    env.run("reload").await;
     for route in ["all", "live"] {
-        output(&line.installation, &format!("bindings pause {route}/out")).await;
+        env.run(&format!("bindings pause {route}/out")).await;
     }
-    publish_orders(&line, 0..CUSTOMERS).await;
-    line.queued(CUSTOMERS).await;
-    let deleted = delete(&line, &format!("--key {ERASED} --yes")).await;
+    publish_orders(&env, 0..CUSTOMERS).await;
+    env.queued(CUSTOMERS).await;
+    let deleted = delete(&env, &format!("--key {ERASED} --yes")).await;
     assert_eq!(deleted, counts(2, 0, 1));
-    assert_eq!(places(&line, &name(ERASED)), [false, false]);
+    assert_eq!(places(&env, &name(ERASED)), [false, false]);
 }
 
 #[tokio::test]
 async fn a_delete_that_cannot_decide_about_a_message_is_no_success() {
-    let mut line = shop("transform: '{order, name}'").await;
-    line.destination.stop().await;
-    publish_orders(&line, 0..CUSTOMERS).await;
-    line.queued(CUSTOMERS).await;
-    line.bridge.sigterm();
-    line.bridge.wait().await;
-    fs::remove_dir_all(line.installation.data_dir().join("archive")).unwrap();
-    line.bridge.relaunch();
-    line.bridge.ready().await;
-    line.publish([RawPublish::new("t/1", "no JSON")]).await;
+    let mut env = shop("transform: '{order, name}'").await;
+    env.destination.stop().await;
+    publish_orders(&env, 0..CUSTOMERS).await;
+    env.queued(CUSTOMERS).await;
+    env.bridge.stop().await;
+    fs::remove_dir_all(env.installation.data_dir().join("archive")).unwrap();
+    env.bridge.start_again().await;
+    env.publish([RawPublish::new("t/1", "no JSON")]).await;
     let is_archived = async || {
-        let found = command(&line.installation, &["find", "--text", "no JSON"]).await;
+        let found = env.ask_with("find --text", "no JSON").await;
         (found.code == 0).then_some(())
     };
     wait_for("the text has arrived", TIMEOUT, is_archived).await;
@@ -376,58 +325,58 @@ async fn a_delete_that_cannot_decide_about_a_message_is_no_success() {
         ("--binding typo", "no such binding"),
     ] {
         let words = format!("delete {selection} --yes");
-        let said = command(&line.installation, &words.split(' ').collect::<Vec<_>>()).await;
+        let said = env.ask(&words).await;
         assert_says(&said.all(), &["exit 1", failure]);
     }
 }
 
 #[tokio::test]
 async fn a_delete_names_the_waiting_alarms_that_may_quote_the_customer() {
-    let mut line = shop("alarm: { key: .customer, raise: '.customer == 42' }").await;
-    line.destination.stop().await;
-    line.publish([RawPublish::new("orders", payload(ERASED))])
+    let mut env = shop("alarm: { key: .customer, raise: '.customer == 42' }").await;
+    env.destination.stop().await;
+    env.publish([RawPublish::new("orders", payload(ERASED))])
         .await;
-    line.queued(1).await;
-    let said = output(&line.installation, "delete --where .customer==42 --yes").await;
+    env.queued(1).await;
+    let said = env.run("delete --where .customer==42 --yes").await;
     assert_says(
         &said,
         &["`alarm`, which can quote a message; --text finds those (1)"],
     );
     let by_text = format!("--text {} --yes", name(ERASED));
-    assert_eq!(delete(&line, &by_text).await["waiting"], 1);
+    assert_eq!(delete(&env, &by_text).await["waiting"], 1);
 }
 
 #[tokio::test]
 async fn a_time_does_not_delete_the_result_of_a_window_that_has_ended_later() {
-    let line = shop("time: .t, aggregate: { every: 1m, value: .v }").await;
-    output(&line.installation, "bindings pause all/out").await;
+    let env = shop("time: .t, aggregate: { every: 1m, value: .v }").await;
+    env.run("bindings pause all/out").await;
     let start = SystemClock::new().wall().as_millis() / 60_000 * 60 - 600;
     let reading =
         |after| RawPublish::new("orders", json!({ "t": start + after, "v": 1 }).to_string());
-    line.publish([reading(0)]).await;
+    env.publish([reading(0)]).await;
     let first = wait_for("the first reading", TIMEOUT, async || {
-        let found = command(&line.installation, &["find", "--where", ".v==1"]).await;
+        let found = env.ask("find --where .v==1").await;
         (found.code == 0).then(|| SystemClock::new().wall())
     });
     let until = first.await;
-    line.publish([reading(1), reading(60)]).await;
-    line.queued(1).await;
-    let deleted = delete(&line, &format!("--until {until} --yes")).await;
+    env.publish([reading(1), reading(60)]).await;
+    env.queued(1).await;
+    let deleted = delete(&env, &format!("--until {until} --yes")).await;
     assert_eq!(deleted, counts(0, 0, 1));
 }
 
 #[tokio::test]
 async fn an_original_that_arrives_during_the_count_is_not_missing() {
-    let line = shop("transform: '{order, name}'").await;
-    output(&line.installation, "bindings pause all/out").await;
-    publish_orders(&line, 0..CUSTOMERS).await;
+    let env = shop("transform: '{order, name}'").await;
+    env.run("bindings pause all/out").await;
+    publish_orders(&env, 0..CUSTOMERS).await;
     let traffic = async {
         loop {
-            line.publish([RawPublish::new("orders", payload(1))]).await;
+            env.publish([RawPublish::new("orders", payload(1))]).await;
         }
     };
     let deleted = tokio::select! {
-        deleted = delete(&line, "--where .customer==42 --yes") => deleted,
+        deleted = delete(&env, "--where .customer==42 --yes") => deleted,
         never = traffic => never,
     };
     assert_eq!(deleted, counts(1, 0, 1));

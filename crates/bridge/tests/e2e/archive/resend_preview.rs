@@ -4,9 +4,8 @@ use bridge_testkit::{Mosquitto, RawPublish, TestConfig};
 use tokio::runtime::Handle;
 use tokio::task::block_in_place;
 
-use super::{ARCHIVE, assert_says, command, order, output};
-use crate::admin::site::asked_on_a_terminal;
-use crate::fixture::{Line, TIMEOUT, until};
+use super::{ARCHIVE, order};
+use crate::fixture::{Fixture, TIMEOUT, assert_says, on_a_terminal};
 
 const ORDER: &str = r#"{"order":4711,"cents":1299}"#;
 
@@ -18,26 +17,25 @@ fn spoiling(config: TestConfig) -> TestConfig {
 
 #[tokio::test]
 async fn find_shows_what_was_sent_until_the_steps_change_and_then_says_so() {
-    let line = Line::start(spoiling).await;
-    let mut receiver = line.subscriber().await;
-    line.publish([RawPublish::new("orders", ORDER)]).await;
+    let env = Fixture::start(spoiling).await;
+    let mut receiver = env.subscriber().await;
+    env.publish([RawPublish::new("orders", ORDER)]).await;
     let arrived = receiver.recv(TIMEOUT).await.unwrap();
     assert_says(arrived.text(), &["129.9"]);
-    line.drained(1).await;
+    env.drained(1).await;
 
     let sent = format!("sent: {}", arrived.text());
-    let file = line.installation.config_path().with_file_name("sent");
+    let file = env.installation.config_path().with_file_name("sent");
     std::fs::write(&file, arrived.text()).unwrap();
     let by_result = format!("find --payload-file {} --payload", file.display());
     for search in ["find --text 4711", "find orders --payload", &by_result] {
-        let found = output(&line.installation, search).await;
+        let found = env.run(search).await;
         assert_says(&found, &[ORDER, &sent, "changed by route.2.transform;"]);
     }
 
-    line.installation
-        .edit(|text| text.replace("/ 10)", "/ 100)"));
-    output(&line.installation, "reload").await;
-    let found = output(&line.installation, "find --text 4711").await;
+    env.replace("/ 10)", "/ 100)");
+    env.run("reload").await;
+    let found = env.run("find --text 4711").await;
     let corrected = r#"{"order":4711,"price":12.99}"#;
     let now = format!("now they give: {corrected}");
     assert_says(&found, &["the steps have changed since", &now]);
@@ -46,12 +44,13 @@ async fn find_shows_what_was_sent_until_the_steps_change_and_then_says_so() {
 
 #[tokio::test]
 async fn each_part_of_a_split_is_shown_with_its_own_payload_also_while_it_waits() {
-    let mut line = Line::start(|it| it.top(ARCHIVE).route("steps: [{ split: '.items[]' }]")).await;
-    line.destination.stop().await;
-    line.publish([RawPublish::new("orders", r#"{"items":[{"a":1},{"b":2}]}"#)])
+    let mut env =
+        Fixture::start(|it| it.top(ARCHIVE).route("steps: [{ split: '.items[]' }]")).await;
+    env.destination.stop().await;
+    env.publish([RawPublish::new("orders", r#"{"items":[{"a":1},{"b":2}]}"#)])
         .await;
-    line.queued(2).await;
-    let found = output(&line.installation, "find --text items").await;
+    env.queued(2).await;
+    let found = env.run("find --text items").await;
     assert_says(
         &found,
         &[r#"to send: {"a":1}"#, r#"to send: {"b":2}"#, "(all~out~"],
@@ -60,41 +59,40 @@ async fn each_part_of_a_split_is_shown_with_its_own_payload_also_while_it_waits(
 
 #[tokio::test]
 async fn nothing_is_sent_again_while_a_corrected_step_is_only_in_the_file() {
-    let line = Line::start(spoiling).await;
-    let mut receiver = line.subscriber().await;
-    line.publish([RawPublish::new("orders", ORDER)]).await;
+    let env = Fixture::start(spoiling).await;
+    let mut receiver = env.subscriber().await;
+    env.publish([RawPublish::new("orders", ORDER)]).await;
     assert_says(receiver.recv(TIMEOUT).await.unwrap().text(), &["129.9"]);
 
-    let file = line.installation.config_path();
+    let file = env.installation.config_path();
     let text = std::fs::read_to_string(&file).unwrap();
     std::fs::write(file, text.replace("/ 10)", "/ 100)")).unwrap();
     let resend = "resend --binding out --text 4711 --yes";
     for words in [resend, "dead-letters redrive --all --yes"] {
-        let said = command(&line.installation, &words.split(' ').collect::<Vec<_>>()).await;
+        let said = env.ask(words).await;
         assert_says(&said.all(), &["exit 1", "differs from what runs", "reload"]);
     }
 
-    output(&line.installation, "reload").await;
-    output(&line.installation, resend).await;
+    env.run("reload").await;
+    env.run(resend).await;
     assert_says(receiver.recv(TIMEOUT).await.unwrap().text(), &["12.99"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn messages_that_arrive_during_the_confirmation_prompt_are_not_resent() {
     let destination = Mosquitto::builder().config_line("max_packet_size 150");
-    let (source, destination) = tokio::join!(Mosquitto::start(), destination.start());
-    let line = Line::between(source, destination, |config| config.top(ARCHIVE)).await;
+    let env = Fixture::to(destination, |config| config.top(ARCHIVE)).await;
     // Each round adds one delivered message and one dead letter.
     let round = async |count: u64| {
-        line.publish([order(1, 90), RawPublish::new("large", "x".repeat(200))])
+        env.publish([order(1, 90), RawPublish::new("large", "x".repeat(200))])
             .await;
-        until(&line.bridge, "both have settled", |it| {
+        env.until("both have settled", |it| {
             it.dead_letters == count && it.is_drained()
         })
         .await;
     };
     round(1).await;
-    let config = line.installation.config_path();
+    let config = env.installation.config_path();
     for (count, words, expected) in [
         (
             2,
@@ -112,7 +110,7 @@ async fn messages_that_arrive_during_the_confirmation_prompt_are_not_resent() {
             .chain(["-c", config.to_str().unwrap()])
             .collect();
         let (_, shown) = block_in_place(|| {
-            asked_on_a_terminal(&args, || {
+            on_a_terminal(&args, || {
                 Handle::current().block_on(round(count));
                 "y\n"
             })
@@ -123,20 +121,20 @@ async fn messages_that_arrive_during_the_confirmation_prompt_are_not_resent() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn messages_delivered_during_the_confirmation_prompt_are_not_resent() {
-    let line = Line::start(|config| config.top(ARCHIVE)).await;
-    line.publish([order(1, 90)]).await;
-    line.drained(1).await;
-    output(&line.installation, "bindings pause all/out").await;
-    line.publish([order(2, 90), order(3, 90)]).await;
-    line.queued(2).await;
-    let config = line.installation.config_path();
+    let env = Fixture::start(|config| config.top(ARCHIVE)).await;
+    env.publish([order(1, 90)]).await;
+    env.drained(1).await;
+    env.run("bindings pause all/out").await;
+    env.publish([order(2, 90), order(3, 90)]).await;
+    env.queued(2).await;
+    let config = env.installation.config_path();
     let words = "resend --binding out --state delivered -c".split(' ');
     let args: Vec<_> = words.chain(config.to_str()).collect();
     let (_, shown) = block_in_place(|| {
-        asked_on_a_terminal(&args, || {
+        on_a_terminal(&args, || {
             Handle::current().block_on(async {
-                output(&line.installation, "bindings resume all/out").await;
-                line.drained(3).await;
+                env.run("bindings resume all/out").await;
+                env.drained(3).await;
             });
             "y\n"
         })
@@ -146,19 +144,17 @@ async fn messages_delivered_during_the_confirmation_prompt_are_not_resent() {
 
 #[tokio::test]
 async fn a_resend_of_a_period_that_the_archive_does_not_cover_is_no_success() {
-    let mut line = Line::start(|config| config).await;
-    line.publish([order(1, 90)]).await;
-    line.drained(1).await;
-    line.bridge.sigterm();
-    line.bridge.wait().await;
-    line.installation.edit(|text| format!("{ARCHIVE}\n{text}"));
-    line.bridge.relaunch();
-    line.bridge.ready().await;
-    line.publish([order(2, 90)]).await;
-    line.drained(1).await;
+    let mut env = Fixture::start(|config| config).await;
+    env.publish([order(1, 90)]).await;
+    env.drained(1).await;
+    env.bridge.stop().await;
+    env.installation.edit(|text| format!("{ARCHIVE}\n{text}"));
+    env.bridge.start_again().await;
+    env.publish([order(2, 90)]).await;
+    env.drained(1).await;
 
-    let args = ["resend", "--binding", "out", "--yes", "--since", "1h"];
-    let said = command(&line.installation, &args).await.all();
+    let words = "resend --binding out --yes --since 1h";
+    let said = env.ask(words).await.all();
     assert_says(
         &said,
         &[
@@ -169,12 +165,11 @@ async fn a_resend_of_a_period_that_the_archive_does_not_cover_is_no_success() {
         ],
     );
     // This asks only for what the archive has.
-    output(&line.installation, "resend --binding out --yes --all").await;
+    env.run("resend --binding out --yes --all").await;
 
-    line.bridge.kill().await;
-    line.bridge.relaunch();
-    line.bridge.ready().await;
-    let args = ["resend", "--binding", "out", "--yes", "--all"];
-    let said = command(&line.installation, &args).await.all();
+    env.bridge.kill().await;
+    env.bridge.start_again().await;
+    let words = "resend --binding out --yes --all";
+    let said = env.ask(words).await.all();
     assert_says(&said, &["exit 1", "the bridge was killed"]);
 }

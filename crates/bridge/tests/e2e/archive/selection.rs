@@ -3,9 +3,8 @@
 use bridge_testkit::{Mosquitto, RawPublish};
 use serde_json::Value;
 
-use super::{ARCHIVE, assert_says, command, output};
-use crate::admin::site::run;
-use crate::fixture::{Line, until};
+use super::ARCHIVE;
+use crate::fixture::{Fixture, SHORT_DEFERRAL, assert_says, run};
 
 /// The ids in a list of a JSON answer, sorted.
 fn ids(list: &Value, field: &str) -> Vec<String> {
@@ -22,10 +21,9 @@ async fn find_list_redrive_resend_and_delete_choose_the_same_dead_letters() {
     let destination = Mosquitto::builder()
         .acl("topic readwrite big/#\n")
         .config_line("max_packet_size 200");
-    let (source, destination) = tokio::join!(Mosquitto::start(), destination.start());
-    let line = Line::between(source, destination, |config| {
+    let env = Fixture::to(destination, |config| {
         let config = config.top(ARCHIVE).route("trail_key: .order");
-        config.binding("deferred: { window: 1s, retry_interval: 1s }")
+        config.binding(SHORT_DEFERRAL)
     })
     .await;
     let order = |topic, number: u32, length| {
@@ -37,17 +35,14 @@ async fn find_list_redrive_resend_and_delete_choose_the_same_dead_letters() {
         ("big/b", 4712, 300),
         ("denied/a", 4713, 1),
     ];
-    line.publish(refused.map(|(topic, number, length)| order(topic, number, length)))
+    env.publish(refused.map(|(topic, number, length)| order(topic, number, length)))
         .await;
-    line.publish([order("big/a", 9, 1)]).await;
-    until(&line.bridge, "three are refused", |it| {
+    env.publish([order("big/a", 9, 1)]).await;
+    env.until("three are refused", |it| {
         it.dead_letters == 3 && it.delivered == 1
     })
     .await;
-    let json = async |words: String| {
-        let words: Vec<_> = words.split(' ').chain(["--json"]).collect();
-        command(&line.installation, &words).await.json()
-    };
+    let json = async |words: String| env.json(&words).await;
     let all = json("dead-letters list".to_owned()).await;
     let letter = |topic: &str, field: &str| {
         let mut letters = all["dead_letters"].as_array().unwrap().iter();
@@ -103,23 +98,23 @@ async fn find_list_redrive_resend_and_delete_choose_the_same_dead_letters() {
     }
     for action in ["list", "export", "redrive --dry-run"] {
         let words = format!("dead-letters {action} --where .order.part");
-        let said = command(&line.installation, &words.split(' ').collect::<Vec<_>>()).await;
+        let said = env.ask(&words).await;
         assert_says(&said.all(), &["the expression fails on 3 dead letters"]);
     }
 }
 
 #[tokio::test]
 async fn a_local_time_is_read_and_shown_in_the_zone_of_the_user() {
-    let line = Line::start(|config| config.binding("add_prefix: plant-7/")).await;
-    line.publish([RawPublish::new("t", "1")]).await;
-    line.drained(1).await;
-    let found = command(&line.installation, &["find", "t", "--json"]).await;
+    let env = Fixture::start(|config| config.binding("add_prefix: plant-7/")).await;
+    env.publish([RawPublish::new("t", "1")]).await;
+    env.drained(1).await;
+    let found = env.ask("find t --json").await;
     let received = found.json()["messages"][0]["received"].clone();
     let received: jiff::Timestamp = received.as_str().unwrap().parse().unwrap();
     // India is five and a half hours ahead, all year.
     let clock = received + jiff::SignedDuration::from_mins(330);
     let minute = clock.strftime("%H:%M").to_string();
-    let config = line.installation.config_path();
+    let config = env.installation.config_path();
     let variables = [
         ("BRIDGE_CONFIG", config.to_str().unwrap()),
         ("TZ", "Asia/Kolkata"),
@@ -133,8 +128,5 @@ async fn a_local_time_is_read_and_shown_in_the_zone_of_the_user() {
     assert_eq!(until.code, 1, "{}", until.all());
 
     // Without an archive, a text is still found in the topic at the destination.
-    assert_says(
-        &output(&line.installation, "find --text PLANT-7").await,
-        &["delivered"],
-    );
+    assert_says(&env.run("find --text PLANT-7").await, &["delivered"]);
 }

@@ -24,7 +24,7 @@ impl Folder {
     }
 
     fn openssl(&self, arguments: &str) -> String {
-        let mut command = Command::new("openssl");
+        let mut command = Command::new(bridge_testkit::require_program("openssl"));
         command.args(arguments.split_whitespace());
         let output = command.current_dir(&self.0).output().unwrap();
         let said = String::from_utf8_lossy(&output.stderr);

@@ -1,24 +1,18 @@
-//! `mqtt-bridge check --connect`, and a loop across several bridges.
+//! `mqtt-bridge check --connect`.
 
 mod capabilities;
 
-use bridge_testkit::{Installation, Mosquitto, PortLease, RawPublish, TestConfig, wait_for};
+use bridge_testkit::{Installation, Mosquitto, PortLease, TestConfig};
 use serde_json::Value;
 
-use crate::fixture::{BRIDGE, TIMEOUT, assert_no_more, publish, subscriber};
+use crate::fixture::run;
 
 async fn check(config: &TestConfig, options: &[&str]) -> (bool, Value) {
     let installation = Installation::new(config);
-    let mut program = std::process::Command::new(BRIDGE);
-    program
-        .args(["check", "--json", "--connect"])
-        .args(options)
-        .arg(installation.config_path());
-    let output = tokio::task::spawn_blocking(move || program.output());
-    let output = output.await.unwrap().unwrap();
-    let answer = serde_json::from_slice(&output.stdout);
-    let answer = answer.unwrap_or_else(|error| panic!("{error}: {output:?}"));
-    (output.status.success(), answer)
+    let file = installation.config_path();
+    let args = ["check", "--json", "--connect", file.to_str().unwrap()];
+    let said = run(&[&args, options].concat(), &[], b"").await;
+    (said.code == 0, said.json())
 }
 
 #[tokio::test]
@@ -64,28 +58,4 @@ async fn a_check_asks_the_brokers_and_says_what_to_change_there() {
     assert!(!fine);
     let why = answer["brokers"][0]["why_not"].as_str().unwrap();
     assert!(why.contains("Connection refused"), "{why}");
-}
-
-#[tokio::test]
-async fn a_message_loop_across_several_bridges_ends() {
-    let [east, west] = [Mosquitto::start().await, Mosquitto::start().await];
-    let mut subscriber = subscriber(east.port()).await;
-    let mut bridges = Vec::new();
-    for (from, to) in [(&east, &west), (&west, &east)] {
-        let config = TestConfig::between(from.url(), to.url()).binding("max_hops: 6");
-        let installation = Installation::new(&config);
-        let bridge = installation.bridge(BRIDGE).start().await;
-        bridges.push((bridge, installation));
-    }
-    publish(east.port(), [RawPublish::new("t", "x")]).await;
-    let came = subscriber.collect(4, TIMEOUT).await.unwrap();
-    assert!(came.iter().all(|message| message.topic == "t"));
-    wait_for("the message is a dead letter", TIMEOUT, async || {
-        let metrics = bridges[0].0.metrics().await;
-        let reason = [("reason", "too_many_hops")];
-        (metrics.whole("bridge_queue_dead_lettered_total", &reason) == Some(1)).then_some(())
-    })
-    .await;
-    // It has come as it was sent, and after 2, 4 and 6 bridges.
-    assert_no_more(east.port(), &mut subscriber).await;
 }

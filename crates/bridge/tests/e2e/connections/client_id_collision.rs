@@ -1,17 +1,16 @@
 //! Two bridges use the same client id. This must do little harm, and the log must report it.
 //!
-//! The test takes 20 seconds; `BRIDGE_COLLISION_SECONDS` sets another time.
+//! A long test takes 20 seconds; `BRIDGE_COLLISION_SECONDS` sets another time.
 
 use std::fs;
 use std::time::Duration;
 
 use bridge_testkit::{
-    BridgeProcess, Installation, MessageCollector, Mosquitto, Proxy, RawClient, TestConfig,
-    numbered, wait_for, wait_until,
+    ClientOptions, MessageCollector, Mosquitto, Proxy, RawClient, TestConfig, numbered, wait_for,
 };
 use tokio::time::{Instant, sleep};
 
-use crate::fixture::{BRIDGE, TIMEOUT, of_session};
+use crate::fixture::{Bridge, BridgeBuilder, Fixture, TIMEOUT, messages};
 
 const SECONDS: &str = "BRIDGE_COLLISION_SECONDS";
 /// Between two messages at the source.
@@ -26,27 +25,20 @@ const SUSPECTED: &str = "bridge_session_collision_suspected_total";
 
 /// How a broker ends the older of two connections.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Manner {
+enum Takeover {
     OnlyCloses,
     SaysSo,
 }
 
 /// Two bridges that differ only in their data folder. They have the default reconnect delays.
-fn replicas(ports: [u16; 2]) -> [Installation; 2] {
+fn replicas(ports: [u16; 2]) -> [BridgeBuilder; 2] {
     let [plant, cloud] = ports.map(|port| format!("mqtt://127.0.0.1:{port}"));
     let config = TestConfig::between(plant, cloud).topics(&["t/#"]);
-    [(); 2].map(|()| {
-        Installation::with(|port| {
-            let yaml = config.to_yaml(port);
-            let set = "reconnect: { min: 20ms, max: 200ms }";
-            assert!(yaml.contains(set), "{yaml}");
-            yaml.replace(set, "reconnect: {}")
-        })
-    })
+    [(); 2].map(|()| Bridge::builder(&config).with_default_back_off())
 }
 
 /// The processor time that a process has used.
-fn used(bridge: &BridgeProcess) -> Duration {
+fn used(bridge: &Bridge) -> Duration {
     let stat = fs::read_to_string(format!("/proc/{}/stat", bridge.pid().unwrap())).unwrap();
     // The second field is the name of the program in parentheses, which may contain any character.
     let (_, fields) = stat.rsplit_once(')').unwrap();
@@ -59,7 +51,7 @@ fn used(bridge: &BridgeProcess) -> Duration {
     Duration::from_millis(ticks * 10)
 }
 
-async fn connected(bridge: &BridgeProcess) -> bool {
+async fn connected(bridge: &Bridge) -> bool {
     let metrics = bridge.metrics().await;
     SESSIONS.iter().all(|session| {
         metrics.whole("bridge_session_connected", &[("session", session)]) == Some(1)
@@ -85,7 +77,7 @@ impl Source {
     }
 }
 
-async fn collide(manner: Manner, ports: [u16; 2]) {
+async fn collide(takeover: Takeover, ports: [u16; 2]) {
     let seconds = std::env::var(SECONDS).map_or(20, |text| text.parse().unwrap());
     let lasts = Duration::from_secs(seconds);
     let [one, other] = replicas(ports);
@@ -95,8 +87,8 @@ async fn collide(manner: Manner, ports: [u16; 2]) {
         client,
         published: 0,
     };
-    let one = one.bridge(BRIDGE).start().await;
-    let mut other = other.bridge(BRIDGE).spawn();
+    let one = one.start().await;
+    let mut other = other.spawn();
     other.first_metrics().await;
 
     let before = [used(&one), used(&other)];
@@ -120,19 +112,19 @@ async fn collide(manner: Manner, ports: [u16; 2]) {
         let busy = after.saturating_sub(before);
         assert!(busy < lasts / 10, "{busy:?} of {lasts:?}");
         for session in SESSIONS {
-            let connects = of_session(bridge, "bridge_session_connects_total", session).await;
-            let takeovers = of_session(bridge, TAKEOVERS, session).await;
-            let suspected = of_session(bridge, SUSPECTED, session).await;
+            let connects = bridge.connects(session).await;
+            let takeovers = bridge.of_session(TAKEOVERS, session).await;
+            let suspected = bridge.of_session(SUSPECTED, session).await;
             println!(
                 "{session}: {connects} connects, {takeovers} takeovers, {suspected} suspected; {busy:?} CPU"
             );
             // On a mere suspicion, the bridges take turns, for at least a second each.
-            let most = match manner {
-                Manner::OnlyCloses => seconds + 4,
-                Manner::SaysSo => 8 * minutes,
+            let most = match takeover {
+                Takeover::OnlyCloses => seconds + 4,
+                Takeover::SaysSo => 8 * minutes,
             };
             assert!((2..=most).contains(&connects), "{session}: {connects}");
-            if manner == Manner::OnlyCloses {
+            if takeover == Takeover::OnlyCloses {
                 assert_eq!(takeovers, 0, "{session}");
                 // On the writing connection, the bridge may suspect a message that was sent alone
                 // instead of a collision.
@@ -141,9 +133,9 @@ async fn collide(manner: Manner, ports: [u16; 2]) {
                 assert!(takeovers >= 2, "{session}: {takeovers}");
             }
         }
-        let event = match manner {
-            Manner::OnlyCloses => "session_collision_suspected",
-            Manner::SaysSo => "session_taken_over",
+        let event = match takeover {
+            Takeover::OnlyCloses => "session_collision_suspected",
+            Takeover::SaysSo => "session_taken_over",
         };
         let log = bridge.output();
         for said in [
@@ -156,10 +148,9 @@ async fn collide(manner: Manner, ports: [u16; 2]) {
     }
 
     // Stop the bridge that is connected. The other one connects when its penalty is over.
-    let reads = of_session(&one, "bridge_session_connected", "plant").await == 1;
+    let reads = one.of_session("bridge_session_connected", "plant").await == 1;
     let (mut stops, mut stays) = if reads { (one, other) } else { (other, one) };
-    stops.sigterm();
-    assert!(stops.wait().await.success());
+    stops.stop().await;
     let began = Instant::now();
     wait_for("the other is connected", LONGEST_PENALTY, async || {
         connected(&stays).await.then_some(())
@@ -173,8 +164,7 @@ async fn collide(manner: Manner, ports: [u16; 2]) {
     })
     .await;
     // The first bridge may still have messages in its own queue.
-    stays.sigterm();
-    assert!(stays.wait().await.success());
+    stays.stop().await;
     stops.relaunch();
     collector.until(source.published, TIMEOUT).await;
 }
@@ -184,7 +174,7 @@ async fn collide(manner: Manner, ports: [u16; 2]) {
 async fn i17_two_bridges_with_one_client_id_at_mosquitto_do_little_harm_and_are_loud() {
     let source = Mosquitto::start().await;
     let destination = Mosquitto::start().await;
-    collide(Manner::OnlyCloses, [source.port(), destination.port()]).await;
+    collide(Takeover::OnlyCloses, [source.port(), destination.port()]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -193,7 +183,7 @@ async fn i17_two_bridges_with_one_client_id_at_conda_mosquitto_which_says_so_do_
  {
     let source = Mosquitto::builder().conda().start().await;
     let destination = Mosquitto::builder().conda().start().await;
-    collide(Manner::SaysSo, [source.port(), destination.port()]).await;
+    collide(Takeover::SaysSo, [source.port(), destination.port()]).await;
 }
 
 /// The destinations of [`a_collision_on_a_busy_line_with_latency_is_named_and_slowed`]: the
@@ -207,7 +197,7 @@ const BUSY: [(&str, &str, u8); 5] = [
     ("both0", "5", 0),
 ];
 
-fn busy_replica(name: &str, plant: &str, cloud: &str) -> Installation {
+fn busy_replica(name: &str, plant: &str, cloud: &str) -> BridgeBuilder {
     let (mut sessions, mut bindings) = (Vec::new(), Vec::new());
     for (session, protocol, qos) in BUSY {
         sessions.push(format!(
@@ -218,7 +208,7 @@ fn busy_replica(name: &str, plant: &str, cloud: &str) -> Installation {
         ));
     }
     let (sessions, bindings) = (sessions.join("\n"), bindings.join("\n"));
-    Installation::with(|monitor| {
+    BridgeBuilder::new(&|monitor| {
         format!(
             r#"bridge: {{ id: {name} }}
 data_dir: data
@@ -248,8 +238,8 @@ async fn a_collision_on_a_busy_line_with_latency_is_named_and_slowed() {
     let (plant, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
     let line = Proxy::start(cloud.port()).await;
     line.delay(Duration::from_millis(20));
-    let replicas = ["one", "other"].map(|name| busy_replica(name, &plant.url(), &line.url()));
-    let one = replicas[0].bridge(BRIDGE).start().await;
+    let [one, other] = ["one", "other"].map(|name| busy_replica(name, &plant.url(), &line.url()));
+    let one = one.start().await;
     let mut source = RawClient::connect(plant.port(), "source").await.unwrap();
     let feeding = tokio::spawn(async move {
         let mut pace = tokio::time::interval(Duration::from_millis(20));
@@ -258,7 +248,7 @@ async fn a_collision_on_a_busy_line_with_latency_is_named_and_slowed() {
             source.publish(numbered("t", number, 64)).await.unwrap();
         }
     });
-    let mut other = replicas[1].bridge(BRIDGE).spawn();
+    let mut other = other.spawn();
     other.first_metrics().await;
 
     let began = Instant::now();
@@ -268,7 +258,7 @@ async fn a_collision_on_a_busy_line_with_latency_is_named_and_slowed() {
         let bridge = wait_for(&what, TIMEOUT * 6, async || {
             sleep(PACE * 5).await;
             for bridge in [&one, &other] {
-                if of_session(bridge, SUSPECTED, session).await >= 2 {
+                if bridge.of_session(SUSPECTED, session).await >= 2 {
                     return Some(bridge);
                 }
             }
@@ -280,7 +270,7 @@ async fn a_collision_on_a_busy_line_with_latency_is_named_and_slowed() {
     feeding.abort();
     for (session, bridge) in naming {
         let condition = format!("new connections of session {session} have ended again and again:");
-        wait_until(&condition, TIMEOUT, || bridge.output().contains(&condition)).await;
+        bridge.until_logged(&condition, 1).await;
         let log = bridge.output();
         let delays: Vec<u64> = (log.lines())
             .filter(|line| line.contains("session_collision_suspected"))
@@ -288,7 +278,7 @@ async fn a_collision_on_a_busy_line_with_latency_is_named_and_slowed() {
             .filter_map(|line| line.split("reconnect_in_ms=").nth(1)?.split(' ').next())
             .map(|millis| millis.parse().unwrap())
             .collect();
-        let connects = of_session(bridge, "bridge_session_connects_total", session).await;
+        let connects = bridge.connects(session).await;
         println!("{session}: {connects} connects, delays {delays:?}");
         let longest = if session.starts_with("both") {
             1_000
@@ -302,7 +292,32 @@ async fn a_collision_on_a_busy_line_with_latency_is_named_and_slowed() {
         assert!(connects <= most, "{session}: {connects}");
     }
     for bridge in [&one, &other] {
-        let dead_letters = bridge.metrics().await.whole("bridge_dead_letters", &[]);
+        let dead_letters = bridge.metric("bridge_dead_letters", &[]).await;
         assert_eq!(dead_letters, Some(0), "{}", bridge.output());
     }
+}
+
+#[tokio::test]
+async fn i17_a_client_that_takes_the_client_id_again_and_again_is_named_and_costs_no_message() {
+    let env = Fixture::start(|config| config).await;
+    let mut subscriber = env.subscriber().await;
+    let connects = || env.connects("plant");
+    // A newer Mosquitto states the reason, and 2.0.11 only closes the connection.
+    let hint = "two replicas run with the same client_id";
+    for takeovers in 1..=4 {
+        let options = ClientOptions::new("bridge-plant").resumed(Duration::from_secs(3_600));
+        let _other = options.connect(env.source.port()).await.unwrap();
+        wait_for("the bridge has returned", TIMEOUT, async || {
+            let is_ready = env.get("/readyz").await.unwrap().status == 200;
+            (is_ready && connects().await > takeovers).then_some(())
+        })
+        .await;
+        if takeovers == 1 {
+            assert!(!env.stderr().contains(hint), "once is no mistake");
+        }
+    }
+    env.until_logged(hint, 1).await;
+
+    env.publish(messages(&["a"])).await;
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().topic, "a");
 }

@@ -5,13 +5,13 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use bridge_testkit::{
-    Behaviour, BridgeProcess, EnforcedLimits, Installation, LimitedBroker, MessageCollector,
-    Mosquitto, ProtocolLevel, Proxy, PublishReply, RawPacket, RawPublish, ScriptedBroker,
-    TestConfig, number_of, numbered, wait_for, wait_until,
+    Behaviour, EnforcedLimits, Installation, LimitedBroker, MessageCollector, Mosquitto,
+    ProtocolLevel, Proxy, PublishReply, RawPacket, RawPublish, ScriptedBroker, TestConfig,
+    number_of, numbered, wait_for,
 };
 use tokio::time::Instant;
 
-use crate::fixture::{BRIDGE, TIMEOUT, publish, said, until_drained};
+use crate::fixture::{Bridge, BridgeBuilder, TIMEOUT, eventually, json_of, publish, stdout_of};
 
 // These values are written down independently of the presets.
 const AWS_IOT: EnforcedLimits = EnforcedLimits {
@@ -55,14 +55,11 @@ const COMMANDS: u16 = 20;
 const MEASURED: Duration = Duration::from_secs(3);
 
 /// Two routes lead to the cloud, and one with `filters` filters leads back.
-fn two_way(preset: &str, urls: [&str; 2], filters: usize, monitor: u16) -> String {
+fn two_way(preset: &str, urls: [&str; 2], filters: usize) -> BridgeBuilder {
     let [plant, cloud] = urls;
     let filters: Vec<_> = (0..filters).map(|n| format!("{DOWN}/{n}/#")).collect();
-    format!(
-        r#"bridge: {{ id: test }}
-data_dir: data
-monitor: {{ listen: "127.0.0.1:{monitor}" }}
-sessions:
+    BridgeBuilder::from_yaml(&format!(
+        r#"sessions:
   plant: {{ url: "{plant}", client_id: bridge }}
   cloud:
     url: "{cloud}"
@@ -81,16 +78,7 @@ routes:
     from: {{ session: cloud, topics: {filters:?}, qos: 2 }}
     bindings: {{ out: {{ session: plant, topic: "commands/{{topic[4..]}}" }} }}
 "#
-    )
-}
-
-async fn until_metric(bridge: &BridgeProcess, name: &str, labels: &[(&str, &str)], value: u64) {
-    wait_for(
-        &format!("{name} {labels:?} is {value}"),
-        TIMEOUT,
-        async || (bridge.metrics().await.whole(name, labels) == Some(value)).then_some(()),
-    )
-    .await;
+    ))
 }
 
 /// The highest number of messages per second over [`MEASURED`], without the first ones. The best
@@ -111,15 +99,11 @@ async fn carries_a_backlog(preset: &str, limits: EnforcedLimits, size: usize, al
     line.delay(Duration::from_millis(5));
     line.refuse().await;
     let (urls, filters) = ([plant.url(), line.url()], limits.filters.min(50));
-    let installation =
-        Installation::with(|monitor| two_way(preset, [&urls[0], &urls[1]], filters, monitor));
+    let builder = two_way(preset, [&urls[0], &urls[1]], filters);
     let commands = MessageCollector::start(plant.port(), "commands/#").await;
-    let mut bridge = installation.bridge(BRIDGE).spawn();
+    let mut bridge = builder.spawn();
     bridge.first_metrics().await;
-    wait_until("the plant is subscribed", TIMEOUT, || {
-        plant.log().contains("two/#")
-    })
-    .await;
+    eventually("the plant is subscribed", || plant.log().contains("two/#")).await;
 
     let backlog = u64::from(allowed) * 5;
     let message = |number: u64| {
@@ -130,10 +114,12 @@ async fn carries_a_backlog(preset: &str, limits: EnforcedLimits, size: usize, al
     for first in (0..backlog).step_by(250) {
         let end = backlog.min(first + 250);
         publish(plant.port(), (first..end).map(message)).await;
-        until_metric(&bridge, "bridge_queue_depth", &[], end + 1).await;
+        bridge
+            .until_metric("bridge_queue_depth", &[], end + 1)
+            .await;
     }
     line.accept().await;
-    wait_until("all filters are granted", TIMEOUT, || {
+    eventually("all filters are granted", || {
         cloud.filters().len() == filters || !cloud.violations().is_empty()
     })
     .await;
@@ -143,11 +129,10 @@ async fn carries_a_backlog(preset: &str, limits: EnforcedLimits, size: usize, al
         cloud.broker.send_packet_to_all(&command).await;
     }
     commands.until(COMMANDS.into(), TIMEOUT).await;
-    until_metric(&bridge, "bridge_queue_depth", &[], 0).await;
-    let dead_letters = said(&installation, "dead-letters list DATA --json").await;
+    bridge.until_metric("bridge_queue_depth", &[], 0).await;
+    let dead_letters = stdout_of(&bridge.installation, "dead-letters list DATA --json").await;
     assert!(dead_letters.contains("packet_too_large"), "{dead_letters}");
-    bridge.sigterm();
-    assert!(bridge.wait().await.success());
+    bridge.stop().await;
 
     let log = bridge.output();
     assert_eq!(cloud.violations(), [""; 0], "{log}");
@@ -213,21 +198,19 @@ async fn reconnects_and_a_reload_of_all_filters_keep_to_the_limits() {
     let plant = Mosquitto::start().await;
     let cloud = LimitedBroker::start(AWS_IOT).await;
     let urls = [plant.url(), cloud.broker.url()];
-    let installation =
-        Installation::with(|monitor| two_way("aws-iot", [&urls[0], &urls[1]], 50, monitor));
-    let bridge = installation.bridge(BRIDGE).start().await;
+    let builder = two_way("aws-iot", [&urls[0], &urls[1]], 50);
+    let bridge = builder.start().await;
     for connections in 2..=3 {
         cloud.broker.close_all();
-        wait_until("the bridge connects again", TIMEOUT, || {
+        eventually("the bridge connects again", || {
             cloud.broker.connects().len() >= connections && cloud.filters().len() == 50
         })
         .await;
     }
-    let file = installation.config_path();
-    let changed = std::fs::read_to_string(&file).unwrap();
-    std::fs::write(&file, changed.replace("devicebound", "other")).unwrap();
+    let changed = bridge.yaml().replace("devicebound", "other");
+    std::fs::write(bridge.installation.config_path(), changed).unwrap();
     bridge.sighup();
-    wait_until("the new filters are granted", TIMEOUT, || {
+    eventually("the new filters are granted", || {
         let new = cloud.filters().into_iter().filter(|f| f.contains("other"));
         new.count() == 50 || !cloud.violations().is_empty()
     })
@@ -238,32 +221,28 @@ async fn reconnects_and_a_reload_of_all_filters_keep_to_the_limits() {
 
 /// Publishes 300 readings at once, half of them with QoS 0, to a broker that discards what exceeds
 /// 100 a second.
-async fn burst(cloud_line: &str) -> (LimitedBroker, BridgeProcess, impl Sized) {
+async fn burst(cloud_line: &str) -> (LimitedBroker, Bridge, Mosquitto) {
     let plant = Mosquitto::start().await;
     let cloud = LimitedBroker::start(AWS_IOT).await;
     let config = TestConfig::between(plant.url(), cloud.broker.url()).cloud(cloud_line);
-    let installation = Installation::new(&config);
-    let bridge = installation.bridge(BRIDGE).start().await;
+    let bridge = Bridge::start(&config).await;
     let readings = (0..300).map(|n| numbered("t", n, 64).qos(u8::from(n % 2 == 0)));
     publish(plant.port(), readings).await;
-    (cloud, bridge, (plant, installation))
+    (cloud, bridge, plant)
 }
 
 #[tokio::test]
 #[ignore = "long suite: it measures a rate"]
 async fn a_burst_of_live_messages_is_sent_at_the_declared_rate() {
-    let (unlimited, _bridge, _kept) = burst("keep_alive: 30s").await;
-    wait_until("without a limit, the broker discards", TIMEOUT, || {
+    let (unlimited, _bridge, _plant) = burst("keep_alive: 30s").await;
+    eventually("without a limit, the broker discards", || {
         !unlimited.violations().is_empty()
     })
     .await;
 
-    let (cloud, bridge, _kept) = burst("limits: { rate: 100/s }").await;
-    assert_eq!(until_drained(&bridge, 300).await.delivered, 300);
-    wait_until("the last one arrives", TIMEOUT, || {
-        cloud.accepted_count() == 300
-    })
-    .await;
+    let (cloud, bridge, _plant) = burst("limits: { rate: 100/s }").await;
+    assert_eq!(bridge.drained(300).await.delivered, 300);
+    eventually("the last one arrives", || cloud.accepted_count() == 300).await;
     assert_eq!(cloud.violations(), [""; 0]);
     assert_eq!(cloud.broker.connections(), 1);
 }
@@ -287,7 +266,7 @@ async fn i31_i32_waiting_for_the_rate_holds_no_source_and_is_named_but_hides_no_
         .plant("protocol: 3.1.1")
         .cloud("limits: { rate: 1/s }")
         .cloud("answer_timeout: 4s");
-    let installation = Installation::with(|monitor| {
+    let builder = BridgeBuilder::new(&|monitor| {
         let mut yaml = config.to_yaml(monitor);
         for n in 1..5 {
             writeln!(
@@ -298,18 +277,18 @@ async fn i31_i32_waiting_for_the_rate_holds_no_source_and_is_named_but_hides_no_
         }
         yaml
     });
-    let bridge = installation.bridge(BRIDGE).start().await;
+    let bridge = builder.start().await;
     publish(plant.port(), (0..200).map(|n| numbered("t", n, 64))).await;
     wait_for(
         "the source is read although its window is 20",
         TIMEOUT,
         async || {
-            let queued = bridge.metrics().await.whole("bridge_queue_depth", &[]);
+            let queued = bridge.metric("bridge_queue_depth", &[]).await;
             (queued >= Some(990)).then_some(())
         },
     )
     .await;
-    wait_until("every binding has had a turn", TIMEOUT, || {
+    eventually("every binding has had a turn", || {
         cloud.publish_count() >= ANSWERED
     })
     .await;
@@ -322,7 +301,7 @@ async fn i31_i32_waiting_for_the_rate_holds_no_source_and_is_named_but_hides_no_
         assert!(!log.contains(wrong), "{wrong}: {log}");
     }
     assert_eq!(cloud.connections(), 1);
-    wait_until("the silence of the broker is reported", TIMEOUT, || {
+    eventually("the silence of the broker is reported", || {
         let log = bridge.output();
         log.contains("destination_stalled") || log.contains("did not answer a PUBLISH")
     })
@@ -335,8 +314,7 @@ async fn check_shows_the_values_of_a_preset() {
         .cloud("preset: aws-iot")
         .cloud("limits: { rate: 80/s }");
     let installation = Installation::new(&config);
-    let check = format!("check {}", installation.config_path().display());
-    let text = said(&installation, &check).await;
+    let text = stdout_of(&installation, "check FILE").await;
     for line in [
         "limits.rate: 80/s",
         "limits.bandwidth: 512 KiB/s",
@@ -344,6 +322,6 @@ async fn check_shows_the_values_of_a_preset() {
     ] {
         assert!(text.contains(line), "{text}");
     }
-    let json = crate::fixture::asked(&installation, &check).await;
+    let json = json_of(&installation, "check FILE").await;
     assert_eq!(json["limits"]["cloud"]["limits.connect_interval"], "1s");
 }

@@ -1,51 +1,10 @@
-//! Configurations with which the bridge does not start, and secrets, which are never shown.
+//! Passwords work whatever their characters are, and are never shown.
 
 use std::fs;
 
-use bridge_testkit::{
-    BridgeProcess, ClientOptions, Installation, Mosquitto, RawPublish, ScriptedBroker, TestConfig,
-};
+use bridge_testkit::{ClientOptions, Mosquitto, RawPublish, TestConfig, wait_for};
 
-use crate::fixture::{BRIDGE, TIMEOUT};
-
-/// Runs the bridge with a configuration that it refuses, and returns its error output.
-async fn refused(installation: &Installation) -> String {
-    let mut bridge: BridgeProcess = installation.bridge(BRIDGE).spawn();
-    let status = bridge.wait().await;
-    assert_eq!(status.code(), Some(1), "{}", bridge.output());
-    assert_eq!(bridge.stdout(), "");
-    bridge.stderr()
-}
-
-/// With two connections, No Local cannot stop the echoes.
-#[tokio::test]
-async fn everything_in_both_directions_is_refused_before_anything_connects() {
-    let one = ScriptedBroker::accepting().await;
-    let other = ScriptedBroker::accepting().await;
-    let installation = Installation::with(|_| {
-        format!(
-            "bridge: {{ id: storm }}\n\
-             data_dir: data\n\
-             sessions:\n\
-             \x20 one: {{ url: \"{}\", client_id: one, publisher_client_id: a }}\n\
-             \x20 other: {{ url: \"{}\", client_id: other, publisher_client_id: b }}\n\
-             routes:\n\
-             \x20 there:\n\
-             \x20   from: {{ session: one, topics: [\"#\"] }}\n\
-             \x20   bindings: {{ out: {{ session: other }} }}\n\
-             \x20 back:\n\
-             \x20   from: {{ session: other, topics: [\"#\"] }}\n\
-             \x20   bindings: {{ out: {{ session: one }} }}\n",
-            one.url(),
-            other.url()
-        )
-    });
-    let printed = refused(&installation).await;
-    for word in ["there", "back", "bridge.yaml:", "loop"] {
-        assert!(printed.contains(word), "{word} is not in:\n{printed}");
-    }
-    assert_eq!((one.connections(), other.connections()), (0, 0));
-}
+use crate::fixture::{Bridge, TIMEOUT};
 
 #[tokio::test]
 async fn a_password_of_any_characters_works_and_is_never_shown() {
@@ -61,16 +20,14 @@ async fn a_password_of_any_characters_works_and_is_never_shown() {
         .plant("password: \"${PLANT_PASSWORD}\"")
         .cloud("username: cloud")
         .cloud("password_file: cloud.password");
-    let installation = Installation::new(&config);
-    let folder = installation.config_path();
-    let password_file = folder.parent().unwrap().join("cloud.password");
+    let builder = Bridge::builder(&config);
+    let password_file = builder
+        .installation
+        .config_path()
+        .with_file_name("cloud.password");
     fs::write(password_file, format!("{CLOUD}\n")).unwrap();
-    let mut bridge = installation
-        .bridge(BRIDGE)
-        .env("PLANT_PASSWORD", PLANT)
-        .args(["--log", "trace"])
-        .start()
-        .await;
+    let builder = builder.process(|it| it.env("PLANT_PASSWORD", PLANT).args(["--log", "trace"]));
+    let mut bridge = builder.start().await;
 
     let client = ClientOptions::new("subscriber").user("cloud", CLOUD);
     let mut subscriber = client.connect(destination.port()).await.unwrap();
@@ -84,8 +41,7 @@ async fn a_password_of_any_characters_works_and_is_never_shown() {
     assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().text(), "x");
 
     // Check the whole log, because an error message could contain a password.
-    bridge.sigterm();
-    assert!(bridge.wait().await.success(), "{}", bridge.output());
+    bridge.stop().await;
     let printed = bridge.output();
     assert!(
         printed.contains("127.0.0.1"),
@@ -106,14 +62,10 @@ async fn a_wrong_password_is_not_shown_either() {
     let config = TestConfig::between(source.url(), destination.url())
         .plant("username: plant")
         .plant("password: wr0ng-s3cret");
-    let installation = Installation::new(&config);
-    let bridge = installation
-        .bridge(BRIDGE)
-        .ready_path("/livez")
-        .args(["--log", "trace"])
-        .start()
-        .await;
-    bridge_testkit::wait_for("the broker turns us away", TIMEOUT, async || {
+    let builder =
+        Bridge::builder(&config).process(|it| it.ready_path("/livez").args(["--log", "trace"]));
+    let bridge = builder.start().await;
+    wait_for("the broker turns us away", TIMEOUT, async || {
         let failures = bridge.metrics().await;
         let failures = failures.whole(
             "bridge_session_connect_failures_total",
@@ -134,7 +86,7 @@ async fn a_url_with_user_info_is_refused_with_the_remedy_and_not_shown() {
         "\"mqtt://plant:s3cret%40x@127.0.0.1:1883\"",
         "mqtt://127.0.0.1:1884",
     );
-    let printed = refused(&Installation::new(&config)).await;
+    let printed = Bridge::builder(&config).fails_to_start().await;
     for word in ["sessions.plant.url", "username", "password"] {
         assert!(printed.contains(word), "{word} is not in:\n{printed}");
     }

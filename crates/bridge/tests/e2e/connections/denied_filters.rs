@@ -3,13 +3,12 @@
 use std::time::Duration;
 
 use bridge_testkit::{
-    Aedes, ArrivalCounts, BindingLedger, BridgeProcess, ClientOptions, Installation,
-    MessageCollector, Mosquitto, ProtocolLevel, Proxy, Rabbitmq, RawClient, RawPublish, numbered,
-    wait_for, wait_until,
+    Aedes, ArrivalCounts, BindingLedger, ClientOptions, MessageCollector, Mosquitto, ProtocolLevel,
+    Proxy, Rabbitmq, RawClient, RawPublish, TestConfig, numbered, wait_for,
 };
 use tokio::time::{Instant, interval};
 
-use crate::fixture::{BRIDGE, TIMEOUT, publish};
+use crate::fixture::{Bridge, BridgeBuilder, TIMEOUT, eventually, messages, publish};
 
 const DENIED: usize = 10;
 
@@ -24,12 +23,8 @@ async fn both_directions_flow_while_ten_denied_filters_are_probed() {
     let cloud = Mosquitto::start().await;
     let denied = (0..DENIED).map(|n| format!("denied/{n}"));
     let filters: Vec<_> = denied.chain(["up/#".to_owned()]).collect();
-    let installation = Installation::with(|monitor| {
-        format!(
-            r#"bridge: {{ id: test }}
-data_dir: data
-monitor: {{ listen: "127.0.0.1:{monitor}" }}
-sessions:
+    let builder = BridgeBuilder::from_yaml(&format!(
+        r#"sessions:
   plant: {{ url: "{}", client_id: bridge, protocol: 3.1.1 }}
   cloud: {{ url: "{}", client_id: bridge }}
 routes:
@@ -40,15 +35,14 @@ routes:
     from: {{ session: cloud, topics: ["down/#"] }}
     bindings: {{ out: {{ session: plant }} }}
 "#,
-            line.url(),
-            cloud.url()
-        )
-    });
+        line.url(),
+        cloud.url()
+    ));
     let arrived = MessageCollector::start(cloud.port(), "up/#").await;
     let sensor = ClientOptions::new("sensor").protocol(ProtocolLevel::V311);
     let mut sensor = sensor.connect(aedes.port()).await.unwrap();
     let mut operator = RawClient::connect(cloud.port(), "operator").await.unwrap();
-    let mut bridge = installation.bridge(BRIDGE).spawn();
+    let mut bridge = builder.spawn();
     bridge.first_metrics().await;
 
     let (began, mut pace) = (Instant::now(), interval(Duration::from_millis(20)));
@@ -62,7 +56,7 @@ routes:
         operator.publish(command).await.unwrap();
         published += 1;
         before_the_first += u64::from(arrived.distinct() == 0);
-        let named = bridge.output().matches("subscription_refused").count();
+        let named = bridge.logged("subscription_refused");
         since_all_are_named += u64::from(named == DENIED);
     }
     let missing = arrived.tally().missing(published);
@@ -82,23 +76,15 @@ routes:
     assert!(missed(published - 90) <= 20, "{missing:?}");
 
     let down = ("down", "out");
-    let ledger = BindingLedger::until(&bridge, down, "drained", TIMEOUT, |ledger| {
-        ledger.is_drained() && ledger.received >= 100
-    })
-    .await;
+    let ledger = bridge
+        .until_at(down, "drained", |ledger| {
+            ledger.is_drained() && ledger.received >= 100
+        })
+        .await;
     assert_eq!(ledger.delivered, ledger.received);
     let log = bridge.output();
     for wrong in ["collision", "session_lost", "suspected_refusal"] {
         assert!(!log.contains(wrong), "{log}");
-    }
-}
-
-/// Checks that the log has no error about a client id, because nobody else uses one.
-pub(crate) fn assert_no_collision(bridge: &BridgeProcess) {
-    let log = bridge.stderr();
-    for line in log.lines().filter(|line| line.contains("ERROR")) {
-        let words = ["collision", "another client", "session_taken_over"];
-        assert!(!words.iter().any(|it| line.contains(it)), "{log}");
     }
 }
 
@@ -113,12 +99,8 @@ async fn only_the_denied_are_blamed(port: u16, protocol: ProtocolLevel) {
     } else {
         "3.1.1"
     };
-    let installation = Installation::with(|monitor| {
-        format!(
-            r#"bridge: {{ id: test }}
-data_dir: data
-monitor: {{ listen: "127.0.0.1:{monitor}" }}
-sessions:
+    let builder = BridgeBuilder::from_yaml(&format!(
+        r#"sessions:
   plant: {{ url: "{}", client_id: bridge }}
   cloud: {{ url: "mqtt://127.0.0.1:{port}", client_id: bridge, protocol: {version} }}
 routes:
@@ -132,21 +114,17 @@ routes:
     from: {{ session: cloud, topics: ["{FILTER}"] }}
     bindings: {{ out: {{ session: plant }} }}
 "#,
-            plant.url()
-        )
-    });
-    let bridge = installation.bridge(BRIDGE).spawn();
+        plant.url()
+    ));
+    let bridge = builder.spawn();
     let refused_filters = || -> Vec<String> {
         let log = bridge.stderr();
         let lines = log.lines().filter(|it| it.contains("subscription_refused"));
         lines.map(str::to_owned).collect()
     };
     // The denied filter is the last one, so the other one is granted by then.
-    wait_until("a filter is refused", TIMEOUT, || {
-        !refused_filters().is_empty()
-    })
-    .await;
-    wait_until("the plant has granted the filters", TIMEOUT, || {
+    eventually("a filter is refused", || !refused_filters().is_empty()).await;
+    eventually("the plant has granted the filters", || {
         plant.log().contains("Sending SUBACK to bridge")
     })
     .await;
@@ -184,7 +162,7 @@ routes:
     for line in refused_filters() {
         assert!(line.contains(FILTER), "a granted filter is blamed: {line}");
     }
-    assert_no_collision(&bridge);
+    bridge.assert_no_collision();
 }
 
 #[tokio::test]
@@ -209,4 +187,31 @@ async fn i06_i27_one_connection_to_aedes_carries_all_but_what_is_denied() {
 async fn i06_i27_one_connection_to_rabbitmq_carries_all_but_what_is_denied() {
     let broker = Rabbitmq::denying("denied").await;
     only_the_denied_are_blamed(broker.port(), ProtocolLevel::V311).await;
+}
+
+#[tokio::test]
+async fn i27_a_denied_filter_is_named_and_costs_no_other_filter() {
+    let (source, destination) = tokio::join!(
+        Mosquitto::builder().denying("denied").start(),
+        Mosquitto::start()
+    );
+    let config = TestConfig::between(source.url(), destination.url());
+    let bridge = Bridge::builder(&config.topics(&["denied/#", "good/#"])).spawn();
+    wait_for("/readyz names the filter", TIMEOUT, async || {
+        let ready = bridge.get("/readyz").await.ok()?;
+        let is_subscribed = source.log().contains("bridge-plant 2 good/#");
+        (is_subscribed && ready.body.contains("denied/#")).then_some(())
+    })
+    .await;
+    publish(source.port(), messages(&["good/1"])).await;
+    bridge
+        .until("it is delivered", |ledger| ledger.delivered == 1)
+        .await;
+    assert_eq!(bridge.get("/readyz").await.unwrap().status, 503);
+    eventually("the log names the filter", || {
+        let log = bridge.stderr();
+        log.lines()
+            .any(|line| line.contains("subscription_refused") && line.contains("denied/#"))
+    })
+    .await;
 }

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use bridge_testkit::{
-    CutMode, Installation, MessageCollector, Mosquitto, Proxy, RawPublish, TestConfig, numbered,
+    CutMode, MessageCollector, Mosquitto, Proxy, RawPublish, TestConfig, numbered,
 };
 
-use crate::fixture::{BRIDGE, TIMEOUT, publish, subscriber, until_drained, until_queued};
+use crate::fixture::{Bridge, TIMEOUT, publish, subscriber};
 
 #[tokio::test]
 #[ignore = "long suite: it measures the time of a reconnect"]
@@ -24,15 +24,12 @@ async fn a_backlog_crosses_a_high_latency_link_that_is_cut_ten_times() {
     line.delay(Duration::from_millis(75));
     let config =
         TestConfig::between(source.url(), line.url()).cloud(format!("max_in_flight: {WINDOW}"));
-    let installation = Installation::with(|port| {
-        let (yaml, quick) = (config.to_yaml(port), "{ min: 20ms, max: 200ms }");
-        assert!(yaml.contains(quick));
-        // The default delays.
-        yaml.replace(quick, "{}")
-    });
-    let bridge = installation.bridge(BRIDGE).start().await;
+    let bridge = Bridge::builder(&config)
+        .with_default_back_off()
+        .start()
+        .await;
     publish(source.port(), (0..BACKLOG).map(|n| numbered("t", n, 64))).await;
-    until_queued(&bridge, BACKLOG).await;
+    bridge.queued(BACKLOG).await;
 
     line.accept().await;
     for cut in 1..=CUTS {
@@ -43,7 +40,7 @@ async fn a_backlog_crosses_a_high_latency_link_that_is_cut_ten_times() {
         let waited = began.elapsed();
         assert!(waited < Duration::from_secs(3), "{cut}: {waited:?}");
     }
-    until_drained(&bridge, BACKLOG).await;
+    bridge.drained(BACKLOG).await;
     collector.barrier().await;
     let tally = collector.tally();
     assert_eq!((tally.distinct(), tally.out_of_order()), (BACKLOG, 0));
@@ -71,11 +68,10 @@ async fn time_of_backlog(connections: u8) -> Duration {
     line.refuse().await;
     line.delay(Duration::from_millis(50));
     let config = TestConfig::between(source.url(), line.url());
-    let installation = Installation::new(&config.cloud(format!("connections: {connections}")));
-    let bridge = installation.bridge(BRIDGE).start().await;
+    let bridge = Bridge::start(&config.cloud(format!("connections: {connections}"))).await;
     let message = |n: u64| RawPublish::new(format!("t/{}", n % 100), n.to_string());
     publish(source.port(), (0..BACKLOG).map(message)).await;
-    until_queued(&bridge, BACKLOG).await;
+    bridge.queued(BACKLOG).await;
 
     line.accept().await;
     let (mut began, mut expected) = (None, BTreeMap::new());

@@ -3,31 +3,26 @@
 use std::time::Duration;
 
 use bridge_testkit::{
-    BridgeProcess, CertificateAuthority, CertifiedKeyFiles, FeedLoad, Feeder, Installation,
-    MessageCollector, Mosquitto, RawClient, RawPublish, TestConfig, TunnelProxy, wait_for,
-    wait_until,
+    CertificateAuthority, CertifiedKeyFiles, FeedLoad, Feeder, MessageCollector, Mosquitto,
+    RawClient, RawPublish, TestConfig, TunnelProxy, wait_for,
 };
 
-use crate::fixture::{
-    BRIDGE, Line, TIMEOUT, of_session, publish, subscriber, until_drained, until_queued,
-};
+use crate::fixture::{Bridge, Fixture, TIMEOUT, eventually, publish, subscriber};
 
 /// The number of messages that each test sends.
 const MESSAGES: u64 = 300;
 
 /// A bridge between these URLs. Both sessions get these lines of configuration.
-async fn bridge(plant: String, cloud: String, lines: &[String]) -> (Installation, BridgeProcess) {
+async fn bridge(plant: String, cloud: String, lines: &[String]) -> Bridge {
     let mut config = TestConfig::between(plant, cloud);
     for line in lines {
         config = config.plant(line).cloud(line);
     }
-    let installation = Installation::new(&config);
-    let bridge = installation.bridge(BRIDGE).start().await;
-    (installation, bridge)
+    Bridge::start(&config).await
 }
 
 /// Sends numbered messages with all three QoS, and checks that each arrives once.
-async fn cross(bridge: &BridgeProcess, source: &Mosquitto, destination: &Mosquitto) {
+async fn cross(bridge: &Bridge, source: &Mosquitto, destination: &Mosquitto) {
     let mut subscriber = subscriber(destination.port()).await;
     publish(
         source.port(),
@@ -38,7 +33,7 @@ async fn cross(bridge: &BridgeProcess, source: &Mosquitto, destination: &Mosquit
         }),
     )
     .await;
-    let ledger = until_drained(bridge, MESSAGES).await;
+    let ledger = bridge.drained(MESSAGES).await;
     assert_eq!(ledger.delivered, MESSAGES, "{ledger:?}");
     let mut numbers = Vec::new();
     while numbers.len() < usize::try_from(MESSAGES).unwrap() {
@@ -75,7 +70,7 @@ async fn messages_cross_by_tls_with_a_client_certificate() {
     let client = authority.client_until("bridge", 2045, 1, 1);
     let url = |broker: &Mosquitto| format!("mqtts://localhost:{}", broker.mutual_tls_port());
     let lines = [tls(&authority, Some(&client))];
-    let (_installation, bridge) = bridge(url(&source), url(&destination), &lines).await;
+    let bridge = bridge(url(&source), url(&destination), &lines).await;
     cross(&bridge, &source, &destination).await;
     let metrics = bridge.metrics().await;
     for (session, role) in [("plant", "reader"), ("cloud", "writer")] {
@@ -96,7 +91,7 @@ async fn messages_cross_by_secure_websocket() {
         tls(&authority, None),
         "websocket: { headers: { X-Plant: \"7\" } }".to_owned(),
     ];
-    let (_installation, bridge) = bridge(url(&source), url(&destination), &lines).await;
+    let bridge = bridge(url(&source), url(&destination), &lines).await;
     cross(&bridge, &source, &destination).await;
 }
 
@@ -124,7 +119,7 @@ async fn messages_cross_by_a_proxy_that_asks_for_a_password() {
     ];
     let urls = ["mqtts://broker.example", "mqtts://broker.example:8884"].map(str::to_owned);
     let [plant, cloud] = urls;
-    let (_installation, bridge) = bridge(plant, cloud, &lines).await;
+    let bridge = bridge(plant, cloud, &lines).await;
     cross(&bridge, &source, &destination).await;
     assert_eq!(proxy.requests().len(), 2, "{:?}", proxy.requests());
 }
@@ -134,7 +129,7 @@ async fn messages_cross_by_unix_socket() {
     let broker = || Mosquitto::builder().unix_socket();
     let (source, destination) = (broker().start().await, broker().start().await);
     let url = |broker: &Mosquitto| format!("mqtt+unix://{}", broker.unix_socket().display());
-    let (_installation, bridge) = bridge(url(&source), url(&destination), &[]).await;
+    let bridge = bridge(url(&source), url(&destination), &[]).await;
     cross(&bridge, &source, &destination).await;
 }
 
@@ -143,7 +138,7 @@ async fn messages_cross_by_ipv6() {
     let broker = || Mosquitto::builder().ipv6();
     let (source, destination) = (broker().start().await, broker().start().await);
     let url = |broker: &Mosquitto| format!("\"mqtt://[::1]:{}\"", broker.ipv6_port());
-    let (_installation, bridge) = bridge(url(&source), url(&destination), &[]).await;
+    let bridge = bridge(url(&source), url(&destination), &[]).await;
     cross(&bridge, &source, &destination).await;
 }
 
@@ -155,7 +150,7 @@ async fn messages_cross_by_mqtt_3_1_1() {
     let source = source.start().await;
     let destination = Mosquitto::start().await;
     let lines = ["protocol: 3.1.1".to_owned()];
-    let (_installation, bridge) = bridge(source.url(), destination.url(), &lines).await;
+    let bridge = bridge(source.url(), destination.url(), &lines).await;
     cross(&bridge, &source, &destination).await;
     let said = bridge.output();
     let once = said.matches("protocol_without").count();
@@ -170,13 +165,14 @@ async fn the_next_broker_of_a_list_is_used_at_once_and_the_first_when_it_is_back
     first.stop().await;
     let list = format!("[\"{}\", \"{}\"]", first.url(), second.url());
     let config = TestConfig::between(source.url(), list).cloud("fail_back: 1s");
-    let installation = Installation::new(&config);
-    let bridge = installation.bridge(BRIDGE).start().await;
+    let bridge = Bridge::start(&config).await;
     let mut at_second = subscriber(second.port()).await;
     publish(source.port(), [RawPublish::new("a", "1")]).await;
     let came = at_second.recv(TIMEOUT).await.unwrap();
     assert_eq!(came.payload.as_ref(), b"1");
-    let failures = of_session(&bridge, "bridge_session_connect_failures_total", "cloud").await;
+    let failures = bridge
+        .of_session("bridge_session_connect_failures_total", "cloud")
+        .await;
     assert_eq!(failures, 1, "the first was tried once, and then the second");
     first.restart().await;
     let mut at_first = subscriber(first.port()).await;
@@ -184,7 +180,7 @@ async fn the_next_broker_of_a_list_is_used_at_once_and_the_first_when_it_is_back
     let mut number = 2_u64;
     let back = loop {
         publish(source.port(), [RawPublish::new("a", number.to_string())]).await;
-        until_drained(&bridge, number).await;
+        bridge.drained(number).await;
         if let Ok(came) = at_first.recv(Duration::from_millis(100)).await {
             break came;
         }
@@ -194,7 +190,7 @@ async fn the_next_broker_of_a_list_is_used_at_once_and_the_first_when_it_is_back
     // On a slow machine this may not be the latest message.
     let back = back.text().parse::<u64>().unwrap();
     assert!((2..=number).contains(&back), "{back} of {number}");
-    let connects = of_session(&bridge, "bridge_session_connects_total", "cloud").await;
+    let connects = bridge.connects("cloud").await;
     assert_eq!(connects, 2, "{}", bridge.output());
     // When the first broker is away again, messages go to the second one.
     first.stop().await;
@@ -214,28 +210,22 @@ async fn an_unknown_authority_is_told_and_nothing_is_sent_in_the_clear() {
     let destination = Mosquitto::builder().tls(&authority.server()).start().await;
     let url = format!("mqtts://localhost:{}", destination.tls_port());
     let config = TestConfig::between(source.url(), url).cloud(tls(&other, None));
-    let installation = Installation::new(&config);
-    let mut bridge = installation.bridge(BRIDGE).start().await;
+    let mut bridge = Bridge::start(&config).await;
     publish(source.port(), [RawPublish::new("a", "1")]).await;
-    until_queued(&bridge, 1).await;
-    assert_eq!(
-        of_session(&bridge, "bridge_session_connects_total", "cloud").await,
-        0
-    );
-    wait_until("why is told", TIMEOUT, || {
+    bridge.queued(1).await;
+    assert_eq!(bridge.connects("cloud").await, 0);
+    eventually("why is told", || {
         let said = bridge.output();
         said.contains("comes from an unknown authority")
     })
     .await;
     // With the right certificate, the message is delivered.
-    bridge.sigterm();
-    bridge.wait().await;
+    bridge.stop().await;
     let url = format!("mqtts://localhost:{}", destination.tls_port());
     let config = TestConfig::between(source.url(), url).cloud(tls(&authority, None));
-    installation.reconfigure(&config);
+    bridge.installation.reconfigure(&config);
     let mut subscriber = subscriber(destination.port()).await;
-    bridge.relaunch();
-    bridge.ready().await;
+    bridge.start_again().await;
     let came = subscriber.recv(TIMEOUT).await.unwrap();
     assert_eq!(came.payload.as_ref(), b"1");
 }
@@ -260,11 +250,10 @@ async fn a_password_is_renewed_under_load_and_nothing_is_lost() {
     let config = TestConfig::between(source.url(), destination.url())
         .cloud("username: bridge")
         .cloud(format!("password_file: {}", file.display()));
-    let installation = Installation::new(&config);
-    let bridge = installation.bridge(BRIDGE).start().await;
+    let bridge = Bridge::start(&config).await;
     let collector = MessageCollector::start(destination.port(), "load/#").await;
     let feeder = Feeder::start(source.port(), "load/a", load);
-    let connects = || of_session(&bridge, "bridge_session_connects_total", "cloud");
+    let connects = || bridge.connects("cloud");
     for (renewed, at) in [("second", 2_000), ("third", 5_000)] {
         collector.until(at, TIMEOUT).await;
         let before = connects().await;
@@ -281,16 +270,17 @@ async fn a_password_is_renewed_under_load_and_nothing_is_lost() {
         .await;
     collector.barrier().await;
     assert_eq!(collector.tally().missing(load.messages), Vec::<u64>::new());
-    let ledger = until_drained(&bridge, load.messages).await;
+    let ledger = bridge.drained(load.messages).await;
     assert_eq!(ledger.dead_letters, 0, "{ledger:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_status_topic_says_whether_the_session_is_there() {
     let topic = "bridges/test/status";
-    let line = Line::start(|config| config.cloud(format!("status: {{ topic: {topic} }}"))).await;
-    let mut watcher = line.subscriber().await;
-    let mut bridge = line.bridge;
+    let mut env =
+        Fixture::start(|config| config.cloud(format!("status: {{ topic: {topic} }}"))).await;
+    let mut watcher = env.subscriber().await;
+    let bridge = &mut env.bridge;
     let next = async |watcher: &mut RawClient, said: &str| loop {
         let message = watcher.recv(TIMEOUT).await.unwrap();
         assert_eq!(message.topic, topic);
@@ -303,11 +293,10 @@ async fn a_status_topic_says_whether_the_session_is_there() {
     next(&mut watcher, "offline").await;
     bridge.relaunch();
     next(&mut watcher, "online").await;
-    bridge.sigterm();
-    assert!(bridge.wait().await.success());
+    bridge.stop().await;
     next(&mut watcher, "offline").await;
     // The status is retained, so later subscribers get it as well.
-    let mut late = subscriber(line.destination.port()).await;
+    let mut late = subscriber(env.destination.port()).await;
     let retained = late.recv(TIMEOUT).await.unwrap();
     assert!(retained.retain, "{retained:?}");
     assert_eq!(retained.payload.as_ref(), b"offline");
@@ -340,26 +329,23 @@ async fn a_certificate_is_renewed_one_file_after_the_other_and_nothing_is_lost()
     std::fs::copy(&old.key, &files.key).unwrap();
     let url = format!("mqtts://localhost:{}", destination.mutual_tls_port());
     let config = TestConfig::between(source.url(), url).cloud(tls(&authority, Some(&files)));
-    let installation = Installation::new(&config);
-    let bridge = installation.bridge(BRIDGE).start().await;
+    let bridge = Bridge::start(&config).await;
     let collector = MessageCollector::start(destination.port(), "load/#").await;
     let feeder = Feeder::start(source.port(), "load/a", load);
     collector.until(500, TIMEOUT).await;
     // Replace the two files one after the other, as programs that renew certificates do.
     std::fs::copy(&new.certificate, &files.certificate).unwrap();
-    let not_yet = || bridge.output().contains("session_keys_not_renewed");
-    wait_until("the half pair is seen", TIMEOUT, not_yet).await;
+    bridge.until_logged("session_keys_not_renewed", 1).await;
     std::fs::copy(&new.key, &files.key).unwrap();
-    let renewed = || bridge.output().contains("session_keys_renewed");
-    wait_until("the keys are renewed", TIMEOUT, renewed).await;
+    bridge.until_logged("session_keys_renewed", 1).await;
     wait_for("the new certificate is in use", TIMEOUT, async || {
         let name = "bridge_tls_certificate_expiry_timestamp_seconds";
         let labels = [("session", "cloud"), ("role", "writer")];
-        let expiry = bridge.metrics().await.whole(name, &labels);
+        let expiry = bridge.metric(name, &labels).await;
         (expiry == Some(2_366_841_600)).then_some(())
     })
     .await;
     feeder.finish().await;
     collector.until(load.messages, TIMEOUT).await;
-    until_drained(&bridge, load.messages).await;
+    bridge.drained(load.messages).await;
 }

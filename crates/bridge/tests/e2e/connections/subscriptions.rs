@@ -1,57 +1,33 @@
-//! Special behaviour of source brokers.
+//! Subscriptions at a source, and messages from it that the bridge cannot take.
 
 use bridge_testkit::{
-    Behaviour, BridgeProcess, Installation, Mosquitto, RawAck, RawAckKind, RawClient, RawPacket,
-    RawProperty, RawPublish, ScriptedBroker, TestConfig, wait_for, wait_until,
+    Behaviour, Mosquitto, RawAck, RawAckKind, RawClient, RawPacket, RawProperty, RawPublish,
+    ScriptedBroker, TestConfig, wait_for,
 };
 use tokio::sync::watch;
 
-use crate::fixture::{BRIDGE, Line, TIMEOUT, of_session, publish};
+use crate::fixture::{Bridge, Fixture, TIMEOUT, eventually, publish};
 
-/// A bridge between two scripted brokers.
-struct Scripted {
+/// Starts a bridge from this source. Waits until it has acknowledged these packet identifiers, and has
+/// delivered one message.
+async fn until_settled(
     source: ScriptedBroker,
-    destination: ScriptedBroker,
-    _installation: Installation,
-    bridge: BridgeProcess,
-}
-
-impl Scripted {
-    async fn start(source: ScriptedBroker, topics: &[&str]) -> Self {
-        let destination = ScriptedBroker::accepting().await;
-        let config = TestConfig::between(source.url(), destination.url()).topics(topics);
-        let installation = Installation::new(&config);
-        let bridge = installation.bridge(BRIDGE).start().await;
-        Self {
-            source,
-            destination,
-            _installation: installation,
-            bridge,
-        }
-    }
-
-    /// Waits until `count` messages have arrived, and returns them.
-    async fn arrived(&self, count: usize) -> Vec<RawPublish> {
-        wait_until("the messages arrive", TIMEOUT, || {
-            self.destination.publish_count() >= count
-        })
+    ids: &[u16],
+) -> Fixture<ScriptedBroker, ScriptedBroker> {
+    let destination = ScriptedBroker::accepting().await;
+    let env = Fixture::builder(|config| config)
+        .between(source, destination)
         .await;
-        let arrived = self.destination.publishes().into_iter();
-        arrived.map(|received| received.publish).collect()
-    }
-
-    /// Waits until the bridge has acknowledged these packet identifiers at the source.
-    async fn acknowledged(&self, ids: &[u16]) {
-        let acknowledged = |id: u16| {
-            let ack = RawPacket::Ack(RawAck::new(RawAckKind::PubAck, id, 0));
-            let packets = self.source.packets();
-            packets.iter().any(|(_, packet)| *packet == ack)
-        };
-        wait_until("all are acknowledged", TIMEOUT, || {
-            ids.iter().all(|id| acknowledged(*id))
-        })
-        .await;
-    }
+    let is_acknowledged = |id: &u16| {
+        let ack = RawPacket::Ack(RawAck::new(RawAckKind::PubAck, *id, 0));
+        env.source
+            .packets()
+            .iter()
+            .any(|(_, packet)| *packet == ack)
+    };
+    eventually("all are acknowledged", || ids.iter().all(is_acknowledged)).await;
+    eventually("one arrives", || env.destination.publish_count() > 0).await;
+    env
 }
 
 #[tokio::test]
@@ -62,17 +38,17 @@ async fn a_large_retained_message_crosses_and_the_limit_is_declared() {
         [RawPublish::new("big", vec![7; 64 << 10]).retained()],
     )
     .await;
-    let line = Line::between(source, Mosquitto::start().await, |config| config).await;
-    line.drained(1).await;
-    let mut late = line.subscriber().await;
+    let builder = Fixture::builder(|config| config);
+    let env = builder.between(source, Mosquitto::start().await).await;
+    env.drained(1).await;
+    let mut late = env.subscriber().await;
     assert_eq!(late.recv(TIMEOUT).await.unwrap().payload.len(), 64 << 10);
 
     let scripted = ScriptedBroker::accepting().await;
-    let config = TestConfig::between(scripted.url(), line.destination.url())
+    let config = TestConfig::between(scripted.url(), env.destination.url())
         .plant("max_packet_size: 16 KiB")
         .plant("on_too_large: withhold");
-    let installation = Installation::new(&config);
-    let _bridge = installation.bridge(BRIDGE).start().await;
+    let _bridge = Bridge::start(&config).await;
     let declared = scripted.connects()[0].property(|property| match property {
         RawProperty::MaximumPacketSize(bytes) => Some(*bytes),
         _ => None,
@@ -82,24 +58,19 @@ async fn a_large_retained_message_crosses_and_the_limit_is_declared() {
 
 #[tokio::test]
 async fn a_message_over_the_limit_is_reported_with_its_topic_and_size() {
-    let line = Line::between(
-        Mosquitto::start().await,
-        Mosquitto::start().await,
-        |config| config,
-    )
-    .await;
-    let mut subscriber = line.subscriber().await;
+    let env = Fixture::to(Mosquitto::builder(), |config| config).await;
+    let mut subscriber = env.subscriber().await;
     let large = RawPublish::new("big/one", vec![7; 5_000_000]);
-    line.publish([large, RawPublish::new("small", "1")]).await;
+    env.publish([large, RawPublish::new("small", "1")]).await;
     assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().topic, "small");
-    let counted = of_session(
-        &line.bridge,
-        r#"bridge_session_dropped_total{reason="too_large"}"#,
-        "plant",
-    )
-    .await;
+    let counted = env
+        .of_session(
+            r#"bridge_session_dropped_total{reason="too_large"}"#,
+            "plant",
+        )
+        .await;
     assert_eq!(counted, 1);
-    let log = line.bridge.output();
+    let log = env.output();
     let told = log
         .lines()
         .find(|line| line.contains("too_large_message_received"))
@@ -115,16 +86,14 @@ async fn a_message_over_the_limit_is_no_endless_redelivery() {
         [RawPublish::new("big", vec![7; 64 << 10]).retained()],
     )
     .await;
-    let line = Line::between(source, Mosquitto::start().await, |config| {
-        config.plant("max_packet_size: 16 KiB")
-    })
-    .await;
-    let mut subscriber = line.subscriber().await;
-    line.publish([RawPublish::new("small", "1"), RawPublish::new("small", "2")])
+    let builder = Fixture::builder(|config| config.plant("max_packet_size: 16 KiB"));
+    let env = builder.between(source, Mosquitto::start().await).await;
+    let mut subscriber = env.subscriber().await;
+    env.publish([RawPublish::new("small", "1"), RawPublish::new("small", "2")])
         .await;
     let arrived = subscriber.collect(2, TIMEOUT).await.unwrap();
     assert!(arrived.iter().all(|message| message.topic == "small"));
-    let connects = of_session(&line.bridge, "bridge_session_connects_total", "plant");
+    let connects = env.connects("plant");
     assert_eq!(connects.await, 1);
 }
 
@@ -147,12 +116,8 @@ async fn ready_is_said_after_the_broker_has_granted_the_subscriptions() {
     .await;
     let destination = ScriptedBroker::accepting().await;
     let config = TestConfig::between(source.url(), destination.url());
-    let installation = Installation::new(&config);
-    let process = installation
-        .bridge(BRIDGE)
-        .ready_path("/readyz?level=connected");
-    let mut bridge = process.start().await;
-    wait_until("SUBSCRIBE comes", TIMEOUT, || {
+    let mut bridge = Bridge::builder(&config).ready_at("connected").start().await;
+    eventually("SUBSCRIBE comes", || {
         let packets = source.packets();
         packets
             .iter()
@@ -169,32 +134,32 @@ async fn ready_is_said_after_the_broker_has_granted_the_subscriptions() {
         (bridge.get("/readyz").await.unwrap().status == 200).then_some(())
     })
     .await;
-    bridge.sigterm();
-    assert!(bridge.wait().await.success());
+    bridge.stop().await;
 }
 
 #[tokio::test]
 async fn a_lost_source_session_is_subscribed_again_and_counted() {
     const LOST: &str = "bridge_session_lost_total";
     let source = Mosquitto::start().await;
-    let mut line = Line::between(source, Mosquitto::start().await, |config| config).await;
-    let mut subscriber = line.subscriber().await;
-    line.publish([RawPublish::new("before", "1")]).await;
+    let builder = Fixture::builder(|config| config);
+    let mut env = builder.between(source, Mosquitto::start().await).await;
+    let mut subscriber = env.subscriber().await;
+    env.publish([RawPublish::new("before", "1")]).await;
     assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().topic, "before");
-    assert_eq!(of_session(&line.bridge, LOST, "plant").await, 0);
+    assert_eq!(env.of_session(LOST, "plant").await, 0);
     for restarts in 1..=2 {
-        line.source.restart().await;
+        env.source.restart().await;
         wait_for(
             "the session is lost and subscribed again",
             TIMEOUT,
             async || {
-                let lost = of_session(&line.bridge, LOST, "plant").await;
-                let ready = line.bridge.get("/readyz").await.unwrap().status == 200;
+                let lost = env.of_session(LOST, "plant").await;
+                let ready = env.get("/readyz").await.unwrap().status == 200;
                 (lost == restarts && ready).then_some(())
             },
         )
         .await;
-        line.publish([RawPublish::new("after", restarts.to_string())])
+        env.publish([RawPublish::new("after", restarts.to_string())])
             .await;
         let arrived = subscriber.recv(TIMEOUT).await.unwrap();
         assert_eq!(
@@ -211,14 +176,12 @@ async fn wildcard_filters_do_not_forward_sys_topics() {
             .config_line("sys_interval 1")
             .start()
             .await;
-        let line = Line::between(source, Mosquitto::start().await, |config| {
-            config.topics(&[filter])
-        })
-        .await;
+        let builder = Fixture::builder(|config| config.topics(&[filter]));
+        let env = builder.between(source, Mosquitto::start().await).await;
         // The subscriber does not get the `$SYS` topics of the destination, because `#` does not
         // match them.
-        let mut subscriber = line.subscriber().await;
-        let mut observer = RawClient::connect(line.source.port(), "observer")
+        let mut subscriber = env.subscriber().await;
+        let mut observer = RawClient::connect(env.source.port(), "observer")
             .await
             .unwrap();
         observer.subscribe(&[("$SYS/#", 0)]).await.unwrap();
@@ -228,16 +191,17 @@ async fn wildcard_filters_do_not_forward_sys_topics() {
                 .iter()
                 .all(|message| message.topic.starts_with("$SYS/"))
         );
-        line.publish([RawPublish::new("ours/1", "x")]).await;
+        env.publish([RawPublish::new("ours/1", "x")]).await;
         assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().topic, "ours/1");
-        let ledger = line.drained(1).await;
+        let ledger = env.drained(1).await;
         assert_eq!(
             (ledger.received, ledger.delivered),
             (1, 1),
             "{filter}: {ledger}"
         );
         assert_eq!(
-            of_session(&line.bridge, "bridge_source_received_total", "plant").await,
+            env.of_session("bridge_source_received_total", "plant")
+                .await,
             1
         );
     }
@@ -251,12 +215,11 @@ async fn unrequested_dollar_topics_are_acknowledged_and_not_forwarded() {
         RawPublish::new("ours/1", "3").id(3),
     ];
     let source = ScriptedBroker::behaving(Behaviour::new().after_subscribe(sent)).await;
-    let scripted = Scripted::start(source, &["#"]).await;
-    scripted.acknowledged(&[1, 2, 3]).await;
-    let arrived = scripted.arrived(1).await;
+    let env = until_settled(source, &[1, 2, 3]).await;
+    let arrived = env.destination.publishes();
     assert_eq!(arrived.len(), 1);
-    assert_eq!(arrived[0].topic, "ours/1");
-    let unrouted = of_session(&scripted.bridge, "bridge_source_unrouted_total", "plant");
+    assert_eq!(arrived[0].publish.topic, "ours/1");
+    let unrouted = env.of_session("bridge_source_unrouted_total", "plant");
     assert_eq!(unrouted.await, 2);
 }
 
@@ -302,12 +265,11 @@ async fn a_message_with_an_invalid_topic_is_discarded_and_later_ones_arrive() {
         }
     })
     .await;
-    let scripted = Scripted::start(source, &["#"]).await;
-    scripted.acknowledged(&[1, 2, 3, 4, 5, 6, 100]).await;
-    let arrived = scripted.arrived(1).await;
+    let env = until_settled(source, &[1, 2, 3, 4, 5, 6, 100]).await;
+    let arrived = env.destination.publishes();
     assert_eq!(arrived.len(), 1);
-    assert_eq!(arrived[0].topic, "fine");
-    assert_eq!(arrived[0].payload, payload);
-    assert_eq!(of_session(&scripted.bridge, INVALID, "plant").await, 6);
-    assert_eq!(scripted.source.connections(), 1, "no loop of reconnects");
+    assert_eq!(arrived[0].publish.topic, "fine");
+    assert_eq!(arrived[0].publish.payload, payload);
+    assert_eq!(env.of_session(INVALID, "plant").await, 6);
+    assert_eq!(env.source.connections(), 1, "no loop of reconnects");
 }

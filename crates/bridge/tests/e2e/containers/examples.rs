@@ -37,16 +37,16 @@ const BACKLOG: u64 = 50;
 #[ignore = "long suite: it needs Kubernetes"]
 async fn the_exclusive_pair_keeps_every_message_the_order_and_exact_sums() {
     let test = async {
-        let mut site = Site::start(format!("{EXCLUSIVE_PAIR}{SUMS}")).await;
-        let moved = site.release.values.replace(".com/bridge", ".com/other");
-        let said = site.release.try_upgrade(&moved).await.unwrap_err();
+        let mut loaded = ReleaseUnderTraffic::start(format!("{EXCLUSIVE_PAIR}{SUMS}")).await;
+        let moved = loaded.release.values.replace(".com/bridge", ".com/other");
+        let said = loaded.release.try_upgrade(&moved).await.unwrap_err();
         assert!(said.contains("removed: [database-"), "{said}");
 
-        let mut results = site.reader_of_sums().await;
+        let mut results = loaded.reader_of_sums().await;
         results.subscribe(&[("sums", 1)]).await.unwrap();
         results.disconnect().await.unwrap();
-        site.traffic.begin(site.release.plant.port());
-        site.scale_up().await;
+        loaded.traffic.begin(loaded.release.plant.port());
+        loaded.scale_up().await;
 
         // The pod that is removed is the active one, and has the backlog.
         // The new pods cannot start on a cordoned node, so only bridge-2 can get the lease.
@@ -58,19 +58,19 @@ async fn the_exclusive_pair_keeps_every_message_the_order_and_exact_sums() {
             (pending.lines().count() == 2).then_some(())
         })
         .await;
-        assert_eq!(site.release.subscriber("plant").await, "bridge-2");
+        assert_eq!(loaded.release.subscriber("plant").await, "bridge-2");
         shell("kubectl uncordon node").await;
         until_ready("bridge-0").await;
         until_ready("bridge-1").await;
-        site.build_backlog().await;
-        site.release.replicas = 2;
-        site.release.upgrade().await;
-        site.deliver_backlog().await;
+        loaded.build_backlog().await;
+        loaded.release.replicas = 2;
+        loaded.release.upgrade().await;
+        loaded.deliver_backlog().await;
 
-        site.edit_roll_and_kill().await;
-        let arrivals = site.finish().await;
+        loaded.edit_roll_and_kill().await;
+        let arrivals = loaded.finish().await;
         assert_eq!(arrivals.out_of_order(), 0, "messages passed one another");
-        site.expect_exact_sums(arrivals.distinct()).await;
+        loaded.expect_exact_sums(arrivals.distinct()).await;
     };
     with_kubernetes(BRIDGE, Box::pin(test)).await;
 }
@@ -79,41 +79,41 @@ async fn the_exclusive_pair_keeps_every_message_the_order_and_exact_sums() {
 #[ignore = "long suite: it needs Kubernetes"]
 async fn the_share_group_loses_and_strands_no_message() {
     let test = async {
-        let mut site = Site::start(SHARE_GROUP.to_owned()).await;
-        site.traffic.begin(site.release.plant.port());
-        site.scale_up().await;
+        let mut loaded = ReleaseUnderTraffic::start(SHARE_GROUP.to_owned()).await;
+        loaded.traffic.begin(loaded.release.plant.port());
+        loaded.scale_up().await;
 
         // The last pod begins to leave while it cannot deliver its backlog.
-        site.build_backlog().await;
+        loaded.build_backlog().await;
         until_backlog("bridge-2").await;
-        let Release { plant, cloud, .. } = &mut site.release;
+        let Release { plant, cloud, .. } = &mut loaded.release;
         tokio::join!(shell("kubectl exec bridge-2 -- mqtt-bridge leave"), async {
             let line = "Received UNSUBSCRIBE from plant-7-bridge-2";
             wait_until(line, TIMEOUT, || plant.log().contains(line)).await;
             cloud.restart().await;
         });
-        site.build_backlog().await;
-        site.release.replicas = 2;
-        site.release.upgrade().await;
-        site.deliver_backlog().await;
+        loaded.build_backlog().await;
+        loaded.release.replicas = 2;
+        loaded.release.upgrade().await;
+        loaded.deliver_backlog().await;
 
-        site.edit_roll_and_kill().await;
-        site.finish().await;
+        loaded.edit_roll_and_kill().await;
+        loaded.finish().await;
         let removed = ClientOptions::new("plant-7-bridge-2").resumed(TIMEOUT);
-        let removed = removed.connect(site.release.plant.port()).await.unwrap();
+        let removed = removed.connect(loaded.release.plant.port()).await.unwrap();
         assert!(!removed.connack().session_present, "its session is left");
     };
     with_kubernetes(BRIDGE, Box::pin(test)).await;
 }
 
 /// A release between a publisher at the plant and a subscriber at the cloud.
-struct Site {
+struct ReleaseUnderTraffic {
     release: Release,
     traffic: Traffic,
     collector: MessageCollector,
 }
 
-impl Site {
+impl ReleaseUnderTraffic {
     /// Installs one pod.
     async fn start(values: String) -> Self {
         let release = Release::install(values, 1).await;

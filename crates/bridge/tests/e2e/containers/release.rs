@@ -3,11 +3,11 @@
 use std::fs;
 
 use bridge_testkit::containers::{expose_to_pods, shell, try_shell};
-use bridge_testkit::{CertificateAuthority, Mosquitto, Postgres, ScrapedMetrics, wait_for};
 use serde_json::Value;
 use tempfile::NamedTempFile;
 
 use super::TIMEOUT;
+use bridge_testkit::{CertificateAuthority, Mosquitto, Postgres, ScrapedMetrics, wait_for};
 
 pub(super) const ADMIN_TOKEN: &str = "only-for-this-test";
 /// Lets the pods trust the authority of the test, as the book shows it.

@@ -2,11 +2,13 @@
 
 use bridge_testkit::{
     Behaviour, PublishReply, RawAck, RawAckKind, RawPacket, RawProperty, RawPublish, TestConfig,
-    wait_for, wait_until,
+    wait_for,
 };
 
-use crate::fixture::scripted::{Judged, refusing};
-use crate::fixture::{TIMEOUT, asked, publish, until, until_drained, until_live};
+use crate::fixture::{
+    Fixture, ScriptedFixture, TIMEOUT, acknowledgements, json_of, messages, refusing,
+    until_acknowledged,
+};
 
 const KEPT: usize = 2;
 const SENT: u64 = 5;
@@ -20,67 +22,63 @@ fn bounded(config: TestConfig, on_full: &str) -> TestConfig {
 }
 
 /// A bridge that has received five messages. All are refused, and it may keep two dead letters.
-async fn overflowing(on_full: &str) -> Judged {
-    let judged = Judged::start(refusing("bad", 0x99), |config| bounded(config, on_full)).await;
-    until_live(&judged.bridge, "all/out", 1).await;
+async fn overflowing(on_full: &str) -> ScriptedFixture {
+    let env = Fixture::scripted(refusing("bad", 0x99), |config| bounded(config, on_full)).await;
+    env.until_live("all/out", 1).await;
     let messages = (0..SENT).map(|number| RawPublish::new("bad", number.to_string()));
-    publish(judged.source.port(), messages).await;
+    env.publish(messages).await;
     wait_for("all are refused", TIMEOUT, async || {
-        (overflow(&judged, on_full).await == Some(SENT - KEPT as u64)).then_some(())
+        (overflow(&env, on_full).await == Some(SENT - KEPT as u64)).then_some(())
     })
     .await;
-    judged
+    env
 }
 
 /// The payloads of the dead letters, the oldest first.
-async fn kept(judged: &Judged) -> Vec<String> {
-    let list = asked(&judged.installation, "dead-letters list DATA").await;
+async fn kept(env: &ScriptedFixture) -> Vec<String> {
+    let list = json_of(&env.installation, "dead-letters list DATA").await;
     let mut payloads = Vec::new();
     for letter in list["dead_letters"].as_array().unwrap().iter().rev() {
         let id = letter["id"].as_str().unwrap();
-        let whole = asked(
-            &judged.installation,
-            &format!("dead-letters show DATA {id}"),
-        )
-        .await;
+        let whole = json_of(&env.installation, &format!("dead-letters show DATA {id}")).await;
         let letter = &whole["dead_letters"][0];
         payloads.push(letter["payload_text"].as_str().unwrap().to_owned());
     }
     payloads
 }
 
-async fn overflow(judged: &Judged, policy: &str) -> Option<u64> {
-    let metrics = judged.bridge.metrics().await;
+async fn overflow(env: &ScriptedFixture, policy: &str) -> Option<u64> {
+    let metrics = env.metrics().await;
     metrics.whole("bridge_dead_letter_overflow_total", &[("policy", policy)])
 }
 
 #[tokio::test]
 async fn i13_full_dead_letters_keep_the_first_and_count_what_they_discard() {
-    let judged = overflowing("discard_newest").await;
-    let ledger = until_drained(&judged.bridge, SENT).await;
+    let env = overflowing("discard_newest").await;
+    let ledger = env.drained(SENT).await;
     assert_eq!((ledger.dead_letters, ledger.dropped), (2, 3), "{ledger}");
-    assert_eq!(kept(&judged).await, ["0", "1"], "the first tell the story");
-    assert_eq!(overflow(&judged, "discard_newest").await, Some(3));
-    assert_eq!(overflow(&judged, "hold").await, Some(0));
+    assert_eq!(kept(&env).await, ["0", "1"], "the first tell the story");
+    assert_eq!(overflow(&env, "discard_newest").await, Some(3));
+    assert_eq!(overflow(&env, "hold").await, Some(0));
     let full = [("policy", "dead_letters_full")];
-    let metrics = judged.bridge.metrics().await;
+    let metrics = env.metrics().await;
     assert_eq!(metrics.whole("bridge_dropped_total", &full), Some(3));
-    let ready = judged.bridge.get("/readyz").await.unwrap().body;
+    let ready = env.get("/readyz").await.unwrap().body;
     assert!(
         ready.contains("dropped messages: there was no room for more dead letters"),
         "{ready}"
     );
     // Accepted messages are still delivered.
-    judged.publish(&["this/is/fine"]).await;
-    let ledger = until_drained(&judged.bridge, SENT + 1).await;
+    env.publish(messages(&["this/is/fine"])).await;
+    let ledger = env.drained(SENT + 1).await;
     assert_eq!(ledger.delivered, 1, "{ledger}");
 }
 
 #[tokio::test]
 async fn i13_full_dead_letters_with_policy_hold_discard_nothing_and_do_not_acknowledge() {
-    let mut judged = overflowing("hold").await;
+    let mut env = overflowing("hold").await;
     wait_for("two are kept and three are held", TIMEOUT, async || {
-        let metrics = judged.bridge.metrics().await;
+        let metrics = env.metrics().await;
         let whole = |name: &str| metrics.whole(name, &[]).unwrap();
         let kept = whole("bridge_dead_letters");
         let held = whole("bridge_dead_letters_held");
@@ -88,44 +86,28 @@ async fn i13_full_dead_letters_with_policy_hold_discard_nothing_and_do_not_ackno
         ((kept, held, in_progress) == (2, 3, 3)).then_some(())
     })
     .await;
-    assert_eq!(overflow(&judged, "hold").await, Some(3));
-    assert_eq!(overflow(&judged, "discard_newest").await, Some(0));
-    judged.publish(&["this/is/fine"]).await;
-    until_delivered(&judged, 1).await;
-    let acknowledged = || {
-        let log = judged.source.log();
-        log.matches("Received PUBACK from bridge-plant ").count()
-    };
+    assert_eq!(overflow(&env, "hold").await, Some(3));
+    assert_eq!(overflow(&env, "discard_newest").await, Some(0));
+    env.publish(messages(&["this/is/fine"])).await;
+    env.until_metric("bridge_delivered_total", &[], 1).await;
     // The bridge acknowledges in the order of arrival, so later messages wait for the held ones.
-    wait_until("the source is told of what is kept", TIMEOUT, || {
-        acknowledged() >= KEPT
-    })
-    .await;
-    assert_eq!(acknowledged(), KEPT, "what is held is not acknowledged");
+    until_acknowledged(&env.source, "bridge-plant", KEPT).await;
+    assert_eq!(
+        acknowledgements(&env.source, "bridge-plant"),
+        KEPT,
+        "what is held is not acknowledged"
+    );
 
     // With room for all dead letters, the source sends the unacknowledged messages again.
-    judged.bridge.sigterm();
-    assert!(judged.bridge.wait().await.success());
-    let more = TestConfig::between(judged.source.url(), judged.line.url());
-    judged.installation.reconfigure(&more);
-    judged.bridge.relaunch();
-    judged.bridge.ready().await;
-    let ledger = until(&judged.bridge, "all are kept", |ledger| {
-        ledger.dead_letters == SENT
-    })
-    .await;
+    env.bridge.stop().await;
+    let more = TestConfig::between(env.source.url(), env.uplink().url());
+    env.installation.reconfigure(&more);
+    env.bridge.start_again().await;
+    let ledger = env
+        .until("all are kept", |ledger| ledger.dead_letters == SENT)
+        .await;
     assert_eq!((ledger.dropped, ledger.queued), (0, 0), "{ledger}");
-    assert_eq!(kept(&judged).await, ["0", "1", "2", "3", "4"]);
-}
-
-/// Waits until `messages` messages are delivered, also while others are held.
-async fn until_delivered(judged: &Judged, messages: u64) {
-    wait_for("what is accepted goes on", TIMEOUT, async || {
-        let metrics = judged.bridge.metrics().await;
-        let delivered = metrics.whole("bridge_delivered_total", &[]);
-        (delivered == Some(messages)).then_some(())
-    })
-    .await;
+    assert_eq!(kept(&env).await, ["0", "1", "2", "3", "4"]);
 }
 
 #[tokio::test]
@@ -141,18 +123,18 @@ async fn long_reasons_of_many_refusals_fill_neither_the_journal_nor_the_log() {
             properties: vec![reason.clone()],
         })))
     });
-    let judged = Judged::start(behaviour, |config| config).await;
+    let env = Fixture::scripted(behaviour, |config| config).await;
     let messages = (0..REFUSED).map(|n| RawPublish::new(format!("bad/{n}"), "x"));
-    publish(judged.source.port(), messages).await;
-    let ledger = until_drained(&judged.bridge, REFUSED).await;
+    env.publish(messages).await;
+    let ledger = env.drained(REFUSED).await;
     assert_eq!(ledger.dead_letters, REFUSED, "{ledger}");
 
-    let files = std::fs::read_dir(judged.installation.data_dir().join("journal")).unwrap();
+    let files = std::fs::read_dir(env.installation.data_dir().join("journal")).unwrap();
     let stored: u64 = files
         .map(|file| file.unwrap().metadata().unwrap().len())
         .sum();
-    let logged = judged.bridge.output().len() as u64;
-    let metrics = judged.bridge.metrics().await;
+    let logged = env.output().len() as u64;
+    let metrics = env.metrics().await;
     let counted = metrics.whole("bridge_dead_letter_bytes", &[]).unwrap();
     assert!(stored < 4 * MIB, "{stored} bytes");
     assert!(logged < 4 * MIB, "{logged} bytes");

@@ -1,21 +1,18 @@
 //! Exporting and importing dead letters.
 
-use std::process::Stdio;
-
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpStream;
 
-use crate::admin::site::{Site, TOKEN, path, run};
-use crate::fixture::{BRIDGE, TIMEOUT};
+use crate::fixture::{Fixture, TIMEOUT, TOKEN, assert_says, run};
 
 #[tokio::test]
 async fn what_is_exported_is_imported_again_also_out_of_the_folder() {
-    let mut site = Site::plain().await;
-    let ids = site.refused(&["bad/1", "bad/2", "bad/3"]).await;
+    let mut env = Fixture::denying().await;
+    let ids = env.refused(&["bad/1", "bad/2", "bad/3"]).await;
     let folder = tempfile::tempdir().unwrap();
-    let file = path(folder.path(), "out.ndjson");
-    let exported = site
+    let file = format!("{}/out.ndjson", folder.path().display());
+    let exported = env
         .ask(&format!("dead-letters export --output {file}"))
         .await;
     assert_eq!(exported.code, 0, "{}", exported.all());
@@ -26,14 +23,14 @@ async fn what_is_exported_is_imported_again_also_out_of_the_folder() {
         .collect();
     assert_eq!(lines.len(), 3);
     assert_eq!(lines[0]["id"], ids[2], "the oldest comes first");
-    let again = site
+    let again = env
         .ask(&format!("dead-letters export --output {file}"))
         .await;
     assert_eq!(again.code, 2, "a file is not replaced: {}", again.all());
 
     // An export from the data folder has the same fields, except those that only a running bridge
     // knows.
-    let data = site.installation.data_dir();
+    let data = env.installation.data_dir();
     let data = data.to_str().unwrap();
     let offline = run(&["dead-letters", "export", "--data-dir", data], &[], b"").await;
     assert_eq!(offline.code, 0, "{}", offline.all());
@@ -59,18 +56,18 @@ async fn what_is_exported_is_imported_again_also_out_of_the_folder() {
     }
     let redriven = run(&["dead-letters", "redrive", data, "--yes"], &[], b"").await;
     assert_eq!(redriven.code, 2);
-    assert!(redriven.err.contains("use --offline"), "{}", redriven.err);
+    assert_says(&redriven.err, &["use --offline"]);
 
-    let deleted = site.ask("delete --state dead_letter --yes").await;
-    assert!(deleted.out.contains("3 of 3 deleted"), "{}", deleted.all());
-    let imported = site.ask(&format!("dead-letters import {file}")).await;
+    let deleted = env.ask("delete --state dead_letter --yes").await;
+    assert_says(&deleted.out, &["3 of 3 deleted"]);
+    let imported = env.ask(&format!("dead-letters import {file}")).await;
     assert_eq!(
         (imported.code, imported.out.as_str()),
         (0, "3 of 3 kept: imported 3\n"),
         "{}",
         imported.err
     );
-    let listed = site.ask("dead-letters list --json").await.json();
+    let listed = env.json("dead-letters list").await;
     assert_eq!(listed["total"], 3);
     let causes: Vec<&Value> = listed["dead_letters"]
         .as_array()
@@ -86,7 +83,7 @@ async fn what_is_exported_is_imported_again_also_out_of_the_folder() {
 
     // One line has a binding that does not exist, and one is for a dead letter that could not be
     // read.
-    let (url, token) = (site.url(), site.token_file());
+    let (url, token) = (env.admin_url(), env.token_file());
     let token = token.to_str().unwrap();
     let import = [
         "dead-letters",
@@ -101,11 +98,7 @@ async fn what_is_exported_is_imported_again_also_out_of_the_folder() {
     let lost = "{\"id\":\"all~out~1\",\"unreadable\":true}";
     let imported = run(&import, &[], format!("\n{elsewhere}\n{lost}\n").as_bytes()).await;
     assert_eq!(imported.code, 1, "{}", imported.all());
-    assert!(
-        imported.out.contains("2  binding_not_found"),
-        "{}",
-        imported.out
-    );
+    assert_says(&imported.out, &["2  binding_not_found"]);
     assert!(
         imported.out.contains("3  unreadable") && imported.out.contains("1 could not be read"),
         "{}",
@@ -113,19 +106,18 @@ async fn what_is_exported_is_imported_again_also_out_of_the_folder() {
     );
     let imported = run(&import, &[], b"{}\n").await;
     assert_eq!(imported.code, 1, "{}", imported.all());
-    site.bridge.sigterm();
-    assert!(site.bridge.wait().await.success());
+    env.bridge.stop().await;
 }
 
 #[tokio::test]
 async fn an_import_waits_for_the_end_of_another_one() {
-    let site = Site::plain().await;
-    site.refused(&["bad/1"]).await;
-    let file = site.installation.config_path().with_file_name("one.ndjson");
-    let exported = site.ask("dead-letters export").await;
+    let env = Fixture::denying().await;
+    env.refused(&["bad/1"]).await;
+    let file = env.installation.config_path().with_file_name("one.ndjson");
+    let exported = env.ask("dead-letters export").await;
     std::fs::write(&file, &exported.out).unwrap();
     // The first import has not sent its body yet.
-    let mut first = TcpStream::connect(("127.0.0.1", site.admin.port()))
+    let mut first = TcpStream::connect(("127.0.0.1", env.admin().0))
         .await
         .unwrap();
     let head = format!(
@@ -137,14 +129,9 @@ async fn an_import_waits_for_the_end_of_another_one() {
     let mut status = [0; 12];
     first.read_exact(&mut status).await.unwrap();
     assert_eq!(&status, b"HTTP/1.1 100");
-    let (url, token) = (site.url(), site.token_file());
-    let mut second = tokio::process::Command::new(BRIDGE)
-        .args(["dead-letters", "import", "--url", &url, "--token-file"])
-        .arg(token)
+    let mut second = env
+        .command("dead-letters import")
         .arg(file)
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .kill_on_drop(true)
         .spawn()
         .unwrap();
     let mut lines = BufReader::new(second.stderr.take().unwrap()).lines();

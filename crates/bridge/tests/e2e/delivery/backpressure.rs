@@ -1,15 +1,17 @@
-//! A source that ignores the window of the bridge.
+//! Full queues and slow destinations: what waits at the source, and what is dropped.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, Ordering};
 
 use bridge_testkit::{
-    ArrivalCounts, Behaviour, BridgeProcess, Installation, ScriptedBroker, TestConfig, numbered,
-    wait_until,
+    ArrivalCounts, Behaviour, BridgeProcess, RawPublish, ScriptedBroker, TestConfig, numbered,
+    wait_for,
 };
 use tokio::sync::watch;
 
-use crate::fixture::{BRIDGE, TIMEOUT, Withholding, until_drained, until_live};
+use crate::fixture::{
+    Bridge, Fixture, TIMEOUT, Withholding, acknowledgements, eventually, messages,
+};
 
 /// The largest memory use of a process, in MiB.
 fn peak_memory(bridge: &BridgeProcess) -> u64 {
@@ -54,12 +56,11 @@ async fn a_source_that_exceeds_its_window_is_slowed_down_and_all_messages_arrive
         .cloud("answer_timeout: 10m")
         .cloud("write_timeout: 10m")
         .binding("queue: { max_entries: 10 }");
-    let installation = Installation::new(&config);
-    let bridge = installation.bridge(BRIDGE).start().await;
-    until_live(&bridge, "all/out", 1).await;
+    let bridge = Bridge::start(&config).await;
+    bridge.until_live("all/out", 1).await;
     begin.send_replace(true);
     let (mut before, mut looks) = (0, 0);
-    wait_until("the source cannot send any more", TIMEOUT, || {
+    eventually("the source cannot send any more", || {
         let now = sent.load(Ordering::SeqCst);
         looks = if now == before { looks + 1 } else { 0 };
         before = now;
@@ -71,7 +72,7 @@ async fn a_source_that_exceeds_its_window_is_slowed_down_and_all_messages_arrive
         "nothing held it back"
     );
     destination.release().await;
-    until_drained(&bridge, u64::from(MESSAGES)).await;
+    bridge.drained(u64::from(MESSAGES)).await;
     let mut tally = ArrivalCounts::default();
     for received in destination.broker.publishes() {
         tally.record(&received.publish);
@@ -80,4 +81,108 @@ async fn a_source_that_exceeds_its_window_is_slowed_down_and_all_messages_arrive
     assert_eq!((tally.duplicates(), tally.out_of_order()), (0, 0));
     let peak = peak_memory(&bridge);
     assert!(peak < 220, "{peak} MiB for {MESSAGES} messages of 1 MiB");
+}
+
+#[tokio::test]
+async fn i07_a_kill_loses_neither_the_stored_messages_nor_those_that_found_no_room() {
+    let mut env = Fixture::start(|config| config.binding("queue: { max_entries: 2 }")).await;
+    env.destination.stop().await;
+    let sent = ["0", "1", "2", "3", "4"];
+    env.publish(messages(&sent)).await;
+    wait_for(
+        "two are stored, and three have no room",
+        TIMEOUT,
+        async || {
+            let ledger = env.ledger().await;
+            let is_told = acknowledgements(&env.source, "bridge-plant") >= 2;
+            (is_told && (ledger.queued, ledger.in_progress) == (2, 3)).then_some(())
+        },
+    )
+    .await;
+    env.bridge.kill().await;
+    assert_eq!(acknowledgements(&env.source, "bridge-plant"), 2);
+
+    env.destination.restart().await;
+    let mut subscriber = env.subscriber().await;
+    env.bridge.relaunch();
+    let arrived = subscriber.collect(sent.len(), TIMEOUT).await.unwrap();
+    let topics: Vec<_> = arrived.iter().map(|it| it.topic.as_str()).collect();
+    assert_eq!(topics, sent);
+}
+
+#[tokio::test]
+async fn i13_a_full_queue_counts_what_its_policy_drops() {
+    let queue = "queue: { max_entries: 3, on_full: drop_oldest }";
+    let mut env = Fixture::start(|config| config.binding(queue)).await;
+    env.destination.stop().await;
+    env.publish(messages(&["a"; 10])).await;
+    env.until("three wait", |ledger| {
+        (ledger.queued, ledger.dropped) == (3, 7)
+    })
+    .await;
+    let metrics = env.metrics().await;
+    assert_eq!(
+        metrics.whole("bridge_dropped_total", &[("policy", "drop_oldest")]),
+        Some(7)
+    );
+}
+
+#[tokio::test]
+async fn i28_pings_leave_while_a_full_queue_makes_the_source_wait() {
+    let config = |it: TestConfig| {
+        it.plant("keep_alive: 4s")
+            .binding("queue: { max_entries: 2 }")
+    };
+    let mut env = Fixture::start(config).await;
+    env.destination.stop().await;
+    env.publish(vec![RawPublish::new("a", "x"); 500]).await;
+    let pings = || {
+        env.source
+            .log()
+            .matches("Received PINGREQ from bridge-plant")
+            .count()
+    };
+    let before = pings();
+    eventually("two pings have come", || pings() >= before + 2).await;
+    assert_eq!(acknowledgements(&env.source, "bridge-plant"), 2);
+    env.destination.restart().await;
+    assert_eq!(env.drained(500).await.delivered, 500);
+    assert_eq!(env.connects("plant").await, 1);
+}
+
+#[tokio::test]
+async fn i31_the_source_does_not_wait_for_a_halted_destination() {
+    const SENT: usize = 500;
+    let env = Fixture::start(|config| config.cloud("answer_timeout: 10m")).await;
+    env.until_live("all/out", 1).await;
+    env.destination.pause();
+    env.publish(vec![RawPublish::new("a", "x"); SENT]).await;
+    eventually("all are acknowledged", || {
+        acknowledgements(&env.source, "bridge-plant") == SENT
+    })
+    .await;
+    assert_eq!(env.ledger().await.delivered, 0);
+
+    env.destination.resume();
+    assert_eq!(env.drained(SENT as u64).await.delivered, SENT as u64);
+}
+
+#[tokio::test]
+async fn a_small_queue_leaves_with_the_source_what_it_has_no_room_for() {
+    let queue = "queue: { max_entries: 1, on_full: backpressure }";
+    let mut env = Fixture::scripted(Behaviour::new(), |config| config.binding(queue)).await;
+    env.publish(messages(&["before"])).await;
+    env.drained(1).await;
+    env.publish_to_the_queue(&["queued"]).await;
+    env.publish(messages(&["held"])).await;
+    wait_for("it is held", TIMEOUT, async || {
+        (env.ledger().await.received == 3).then_some(())
+    })
+    .await;
+    env.bridge.stop().await;
+    env.uplink_mut().accept().await;
+    env.bridge.start_again().await;
+    let after = env.drained(1).await;
+    assert_eq!((after.carried_over, after.received), (1, 1), "{after}");
+    assert_eq!(env.arrived(), ["before", "queued", "held"]);
 }

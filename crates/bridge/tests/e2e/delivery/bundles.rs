@@ -8,47 +8,19 @@ use std::time::{Duration, Instant};
 use bridge_core::bundle::{self, BundleReader};
 use bridge_core::{Message, Timestamp, Topic};
 use bridge_testkit::{
-    BridgeProcess, CutMode, Installation, Mosquitto, MosquittoBuilder, PortLease, Proxy, RawClient,
-    RawProperty, RawPublish, SeededRng, TestConfig, wait_for,
+    Mosquitto, MosquittoBuilder, Proxy, RawClient, RawProperty, RawPublish, SeededRng, TestConfig,
+    wait_for,
 };
 
-use crate::admin::site::{TOKEN, ask};
-use crate::fixture::{
-    BRIDGE, Line, TIMEOUT, publish, subscriber, until, until_drained, until_live,
-};
+use crate::fixture::{Bridge, Fixture, TIMEOUT, publish, subscriber, take_down};
 
 const BATCH: &str = "batch: { max_messages: 100, linger: 100ms }";
 
-/// The files of a bridge, and its admin API.
-struct BridgeSite(Installation, PortLease);
-
-impl BridgeSite {
-    /// Starts a bridge. `from` has further fields for the source of its route.
-    async fn start(config: TestConfig, from: &str) -> (Self, BridgeProcess) {
-        let admin = PortLease::take();
-        let port = admin.port();
-        let config = config.top(format!(
-            "admin: {{ listen: '127.0.0.1:{port}', token_file: token }}"
-        ));
-        let from = format!("qos: 2{from} }}");
-        let installation =
-            Installation::with(|port| config.to_yaml(port).replace("qos: 2 }", &from));
-        std::fs::write(installation.config_path().with_file_name("token"), TOKEN).unwrap();
-        let bridge = installation.bridge(BRIDGE).start().await;
-        (Self(installation, admin), bridge)
-    }
-
-    async fn run(&self, command: &str) -> String {
-        let said = ask(&self.1, &self.0, command).await;
-        assert_eq!(said.code, 0, "{command}: {}", said.all());
-        said.out
-    }
-}
-
 /// A bridge that unpacks the bundles of the route `all`, and takes `sensors/#` from them.
-async fn unpacker(config: TestConfig) -> (BridgeSite, BridgeProcess) {
-    let unpack = ", unpack: [sensors/#], except: [sensors/secret]";
-    BridgeSite::start(config.topics(&["bundles/all"]), unpack).await
+async fn unpacker(config: TestConfig) -> Bridge {
+    let unpack = "qos: 2, unpack: [sensors/#], except: [sensors/secret] }";
+    let builder = Bridge::builder(&config.topics(&["bundles/all"]));
+    builder.replace("qos: 2 }", unpack).start().await
 }
 
 fn numbered(numbers: Range<usize>) -> impl Iterator<Item = RawPublish> {
@@ -113,14 +85,14 @@ async fn i08_messages_leave_a_bundle_with_their_flags_properties_expiry_and_orde
         // The broker in the middle supports neither QoS 2 nor retained messages.
         let middle = Mosquitto::builder().config_line("retain_available false");
         let (middle, home) = (middle.config_line("max_qos 1"), Mosquitto::start().await);
-        let line = Line::between(Mosquitto::start().await, middle.start().await, |config| {
+        let env = Fixture::to(middle, |config| {
             config.cloud(&protocol).binding("batch: { linger: 2s }")
         })
         .await;
-        let config = TestConfig::between(line.destination.url(), home.url());
+        let config = TestConfig::between(env.destination.url(), home.url());
         let _far = unpacker(config.plant(&protocol)).await;
         let mut subscriber = subscriber(home.port()).await;
-        let mut publisher = RawClient::connect(line.source.port(), "p").await.unwrap();
+        let mut publisher = RawClient::connect(env.source.port(), "p").await.unwrap();
         for message in sent.clone() {
             publisher.publish(message).await.unwrap();
         }
@@ -132,8 +104,8 @@ async fn i08_messages_leave_a_bundle_with_their_flags_properties_expiry_and_orde
         assert!(properties.iter().all(|it| got.contains(it)), "{got:?}");
         let has_waited = |it: &RawProperty| matches!(it, RawProperty::MessageExpiry(40..=58));
         assert!(got.iter().any(has_waited), "{protocol}: {got:?}");
-        assert_eq!(line.drained(5).await.delivered, 5);
-        let metrics = line.bridge.metrics().await;
+        assert_eq!(env.drained(5).await.delivered, 5);
+        let metrics = env.metrics().await;
         let of_cloud = |name| metrics.whole(name, &[("session", "cloud")]);
         assert_eq!(of_cloud("bridge_session_published_total"), Some(1));
         assert_eq!(
@@ -155,19 +127,19 @@ async fn i05_bundles_shrink_to_the_limit_of_the_broker_however_it_says_so() {
     let sent: Vec<_> = (0..300).map(reading).collect();
     let too_large = RawPublish::new("sensors/large", noise(4_000));
     let with = async |broker: MosquittoBuilder, protocol: &str, large: Option<RawPublish>| {
-        let line = Line::between(Mosquitto::start().await, broker.start().await, |config| {
+        let env = Fixture::to(broker, |config| {
             config.cloud(format!("protocol: {protocol}")).binding(BATCH)
         })
         .await;
-        let mut subscriber = line.subscriber().await;
+        let mut subscriber = env.subscriber().await;
         let mut all = sent.clone();
         all.splice(150..150, large.clone());
-        line.publish(all.clone()).await;
+        env.publish(all.clone()).await;
         let bundles = bundles(&mut subscriber, sent.len()).await;
         let got = bundles.iter().flatten().map(|it| &it.payload);
         assert!(got.eq(sent.iter().map(|it| &it.payload)), "{protocol}");
         assert!(bundles.len() < 60, "{} bundles", bundles.len());
-        let ledger = line.drained(all.len() as u64).await;
+        let ledger = env.drained(all.len() as u64).await;
         assert_eq!(ledger.dead_letters, u64::from(large.is_some()), "{ledger}");
     };
     let packets = || Mosquitto::builder().config_line("max_packet_size 3000");
@@ -185,13 +157,16 @@ async fn i21_each_message_of_a_refused_bundle_is_kept_and_can_be_redriven() {
     let cloud = Mosquitto::builder().acl("topic read #").start().await;
     let plant = Mosquitto::start().await;
     let config = TestConfig::between(plant.url(), cloud.url()).binding(BATCH);
-    let (site, bridge) = BridgeSite::start(config, "").await;
-    until_live(&bridge, "all/out", 1).await;
+    let bridge = Bridge::start(&config).await;
+    bridge.until_live("all/out", 1).await;
     let mut subscriber = subscriber(cloud.port()).await;
     publish(plant.port(), numbered(0..50)).await;
-    until(&bridge, "all are kept", |it| it.dead_letters == 50).await;
+    bridge
+        .until("all are kept", |it| it.dead_letters == 50)
+        .await;
     cloud.reload("topic readwrite #").await;
-    site.run("dead-letters redrive --reason not_authorized --yes")
+    bridge
+        .run("dead-letters redrive --reason not_authorized --yes")
         .await;
     let got = bundles(&mut subscriber, 50).await.concat();
     let got = got.into_iter().map(|it| it.payload);
@@ -201,22 +176,21 @@ async fn i21_each_message_of_a_refused_bundle_is_kept_and_can_be_redriven() {
 #[tokio::test]
 #[ignore = "long suite: it waits 4.5 s for a condition that must not come"]
 async fn i32_a_bundle_that_lingers_is_no_condition_and_a_stop_sends_it() {
-    let mut line = Line::start(|config| config.binding("batch: { linger: 1m }")).await;
-    let mut subscriber = line.subscriber().await;
-    line.publish(numbered(0..3)).await;
+    let mut env = Fixture::start(|config| config.binding("batch: { linger: 1m }")).await;
+    let mut subscriber = env.subscriber().await;
+    env.publish(numbered(0..3)).await;
     let began = Instant::now();
     wait_for("a stall would be reported", TIMEOUT, async || {
-        let conditions = line.bridge.metrics().await.whole("bridge_conditions", &[]);
-        assert_eq!(conditions, Some(0), "{}", line.bridge.stderr());
+        let conditions = env.metric("bridge_conditions", &[]).await;
+        assert_eq!(conditions, Some(0), "{}", env.stderr());
         (began.elapsed() > Duration::from_millis(4_500)).then_some(())
     })
     .await;
-    line.bridge.sigterm();
+    env.bridge.sigterm();
     assert_eq!(bundles(&mut subscriber, 3).await.len(), 1);
-    assert!(line.bridge.wait().await.success());
-    line.bridge.relaunch();
-    line.bridge.ready().await;
-    assert_eq!(line.drained(0).await.carried_over, 0);
+    assert!(env.bridge.wait().await.success());
+    env.bridge.start_again().await;
+    assert_eq!(env.drained(0).await.carried_over, 0);
 }
 
 #[tokio::test]
@@ -226,7 +200,7 @@ async fn i25_a_bad_bundle_is_one_dead_letter_and_no_bundle_gets_around_the_topic
     let others = "  commands: { from: { session: plant, topics: [commands/#] }, bindings: { out: { session: cloud } } }
   archive: { from: { session: plant, topics: [bundles/all] }, bindings: { out: { session: cloud } } }";
     let config = TestConfig::between(cloud.url(), home.url()).binding(format!("\n{others}"));
-    let (site, bridge) = unpacker(config).await;
+    let bridge = unpacker(config).await;
     let mut subscriber = subscriber(home.port()).await;
     let good = packed(numbered(0..3));
     let bomb = bundle::compress(&vec![0; 64 << 20]);
@@ -245,7 +219,7 @@ async fn i25_a_bad_bundle_is_one_dead_letter_and_no_bundle_gets_around_the_topic
         .map(|it| RawPublish::new("bundles/all", it.clone()));
     publish(cloud.port(), sent).await;
 
-    let ledger = until_drained(&bridge, 10).await;
+    let ledger = bridge.drained(10).await;
     assert_eq!((ledger.delivered, ledger.dead_letters), (5, 5), "{ledger}");
     let got = subscriber.collect(12, TIMEOUT).await.unwrap();
     let (archived, unpacked): (Vec<_>, Vec<_>) =
@@ -255,13 +229,14 @@ async fn i25_a_bad_bundle_is_one_dead_letter_and_no_bundle_gets_around_the_topic
     assert_eq!(texts, ["0", "1", "2", "3", "4"]);
     let metrics = bridge.metrics().await;
     assert_eq!(metrics.whole("bridge_source_unrouted_total", &[]), Some(3));
-    let letters = site.run("dead-letters list --json").await;
+    let letters = bridge.run("dead-letters list --json").await;
     assert!(letters.contains("67108864 bytes"), "{letters}");
 
     // A redrive does not send the bundle as it is.
-    site.run("dead-letters redrive --reason invalid_bundle --yes")
+    bridge
+        .run("dead-letters redrive --reason invalid_bundle --yes")
         .await;
-    let after = until_drained(&bridge, 10).await;
+    let after = bridge.drained(10).await;
     assert_eq!((after.delivered, after.dead_letters), (5, 5), "{after}");
 }
 
@@ -270,18 +245,13 @@ async fn i07_a_bundle_stays_with_its_source_until_all_of_its_messages_have_settl
     let (cloud, home) = (Mosquitto::start().await, Mosquitto::start().await);
     let mut way_home = Proxy::start(home.port()).await;
     let config = TestConfig::between(cloud.url(), way_home.url());
-    let (_installation, mut bridge) = unpacker(config.binding("queue: { max_entries: 10 }")).await;
+    let mut bridge = unpacker(config.binding("queue: { max_entries: 10 }")).await;
     let mut subscriber = subscriber(home.port()).await;
-    way_home.refuse().await;
-    way_home.cut(CutMode::Reset);
+    take_down(&mut way_home).await;
     // The memory of a source has room for fewer messages.
     let bundle = RawPublish::new("bundles/all", packed(numbered(0..5_000)));
     publish(cloud.port(), [bundle]).await;
-    wait_for("the queue is full", TIMEOUT, async || {
-        let queued = bridge.metrics().await.whole("bridge_queue_depth", &[]);
-        (queued == Some(10)).then_some(())
-    })
-    .await;
+    bridge.until_metric("bridge_queue_depth", &[], 10).await;
     bridge.kill().await;
     way_home.accept().await;
     bridge.relaunch();
@@ -294,8 +264,8 @@ async fn i07_kills_of_both_bridges_and_an_outage_lose_no_message_of_a_bundle() {
     let (plant, cloud, home) = tokio::join!(plant, cloud, home);
     let mut line = Proxy::start(cloud.port()).await;
     let config = TestConfig::between(plant.url(), line.url()).binding(BATCH);
-    let (site, mut near) = BridgeSite::start(config, "").await;
-    let (_far, mut far) = unpacker(TestConfig::between(cloud.url(), home.url())).await;
+    let mut near = Bridge::start(&config).await;
+    let mut far = unpacker(TestConfig::between(cloud.url(), home.url())).await;
     let mut subscriber = subscriber(home.port()).await;
 
     // Each kill comes while the last messages are on their way.
@@ -312,15 +282,15 @@ async fn i07_kills_of_both_bridges_and_an_outage_lose_no_message_of_a_bundle() {
     line.refuse().await;
     line.cut_after(200);
     publish(plant.port(), numbered(1_100..2_100)).await;
-    until(&near, "they are queued", |it| it.queued >= 900).await;
+    near.until("they are queued", |it| it.queued >= 900).await;
     near.kill().await;
     line.accept().await;
     near.relaunch();
     expect_in_order(&mut subscriber, 1_100..2_100).await;
     near.ready().await;
-    assert_eq!(until_drained(&near, 0).await.dead_letters, 0);
-    assert!(site.run("status").await.contains("  sent  "));
-    let status: serde_json::Value = serde_json::from_str(&site.run("status --json").await).unwrap();
+    assert_eq!(near.drained(0).await.dead_letters, 0);
+    assert!(near.run("status").await.contains("  sent  "));
+    let status = near.json("status").await;
     let sessions = &status["sessions"];
     assert_eq!(sessions[0]["name"], "cloud");
     let sent = sessions[0]["sent_bytes"].as_u64().unwrap();

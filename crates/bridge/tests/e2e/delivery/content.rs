@@ -1,19 +1,17 @@
 //! Payload, topic and properties of a message arrive unchanged.
 
-use bridge_testkit::{
-    Behaviour, Installation, RawProperty, RawPublish, ScriptedBroker, TestConfig, wait_until,
-};
+use bridge_testkit::{Behaviour, RawProperty, RawPublish, ScriptedBroker, TestConfig};
 
-use crate::fixture::{BRIDGE, Line, TIMEOUT, assert_no_more};
+use crate::fixture::{Bridge, Fixture, TIMEOUT, assert_no_more, eventually};
 
 /// Sends messages through the bridge, and returns what arrives.
 async fn cross(messages: &[RawPublish]) -> Vec<RawPublish> {
-    let line = Line::start(|config| config).await;
-    let mut subscriber = line.subscriber().await;
-    line.publish(messages.iter().cloned()).await;
+    let env = Fixture::start(|config| config).await;
+    let mut subscriber = env.subscriber().await;
+    env.publish(messages.iter().cloned()).await;
     let arrived = subscriber.collect(messages.len(), TIMEOUT).await.unwrap();
-    line.drained(messages.len() as u64).await;
-    assert_no_more(line.destination.port(), &mut subscriber).await;
+    env.drained(messages.len() as u64).await;
+    assert_no_more(env.destination.port(), &mut subscriber).await;
     arrived
 }
 
@@ -170,8 +168,7 @@ async fn alias_and_subscription_identifier_stay_behind_and_all_else_crosses_in_o
     let source = ScriptedBroker::behaving(source).await;
     let destination = ScriptedBroker::accepting().await;
     let config = TestConfig::between(source.url(), destination.url());
-    let installation = Installation::new(&config);
-    let _bridge = installation.bridge(BRIDGE).start().await;
+    let _bridge = Bridge::start(&config).await;
     let alias_maximum = source.connects()[0].property(|property| match property {
         RawProperty::TopicAliasMaximum(maximum) => Some(*maximum),
         _ => None,
@@ -180,7 +177,7 @@ async fn alias_and_subscription_identifier_stay_behind_and_all_else_crosses_in_o
         alias_maximum > Some(0),
         "this broker may not use an alias: {alias_maximum:?}"
     );
-    wait_until("both arrive", TIMEOUT, || destination.publish_count() == 2).await;
+    eventually("both arrive", || destination.publish_count() == 2).await;
     for (received, text) in destination.publishes().iter().zip(["1", "2"]) {
         let arrived = &received.publish;
         assert_eq!((arrived.topic.as_str(), arrived.text()), ("a/b", text));

@@ -1,28 +1,23 @@
-//! Restarts and kills of the bridge.
+//! Restarts and kills of the bridge, and the restart of a destination.
+
+use std::time::Duration;
 
 use bridge_core::{QueueId, View};
 use bridge_queue::JournalSnapshot;
 use bridge_testkit::{
-    Behaviour, BindingLedger, BridgeProcess, Installation, MessageCollector, Mosquitto,
-    PublishReply, RawPublish, ScriptedBroker, TestConfig, numbered, wait_until,
+    Behaviour, BindingLedger, Installation, MessageCollector, Mosquitto, PublishReply, RawPublish,
+    ScriptedBroker, TestConfig, numbered,
 };
 
-use crate::fixture::{BRIDGE, Line, TIMEOUT, ledger, publish, until_drained, until_live};
-
-/// Waits until the source has received the acknowledgements of this many messages. After a kill, it
-/// would send the other messages again.
-pub(crate) async fn until_acknowledged(source: &Mosquitto, client_id: &str, messages: usize) {
-    let heard = format!("Received PUBACK from {client_id} ");
-    wait_until("the source knows", TIMEOUT, || {
-        source.log().matches(&heard).count() >= messages
-    })
-    .await;
-}
+use crate::fixture::{
+    Bridge, BridgeBuilder, Fixture, TIMEOUT, assert_says, eventually, messages, publish,
+    until_acknowledged,
+};
 
 /// Live messages are stored too if their answers are late. After an earlier kill, they would be sent
 /// again.
 async fn until_queue_is_empty_on_disk(installation: &Installation, binding: &str) {
-    wait_until("the journal knows what was delivered", TIMEOUT, || {
+    eventually("the journal knows what was delivered", || {
         let mut snapshot = JournalSnapshot::of(&installation.data_dir()).unwrap();
         let mut queued = 0;
         for queue in snapshot.bindings() {
@@ -37,33 +32,30 @@ async fn until_queue_is_empty_on_disk(installation: &Installation, binding: &str
 
 /// Messages that wait when the bridge ends are delivered after its next start.
 async fn what_waits_survives(killed: bool) {
-    let mut line = Line::start(|config| config).await;
-    let collector = MessageCollector::start(line.destination.port(), "t/#").await;
-    line.publish((0..10).map(|n| numbered("t", n, 256))).await;
+    let mut env = Fixture::start(|config| config).await;
+    let collector = MessageCollector::start(env.destination.port(), "t/#").await;
+    env.publish((0..10).map(|n| numbered("t", n, 256))).await;
     collector.until(10, TIMEOUT).await;
-    line.drained(10).await;
-    line.destination.stop().await;
-    line.publish((10..300).map(|n| numbered("t", n, 256))).await;
-    line.queued(290).await;
+    env.drained(10).await;
+    env.destination.stop().await;
+    env.publish((10..300).map(|n| numbered("t", n, 256))).await;
+    env.queued(290).await;
     if killed {
-        until_acknowledged(&line.source, "bridge-plant", 300).await;
-        line.bridge.kill().await;
+        until_acknowledged(&env.source, "bridge-plant", 300).await;
+        env.bridge.kill().await;
     } else {
-        line.bridge.sigterm();
-        assert!(line.bridge.wait().await.success());
+        env.bridge.stop().await;
     }
-    line.bridge.relaunch();
-    line.bridge.ready().await;
-    let carried = ledger(&line.bridge).await;
+    env.bridge.start_again().await;
+    let carried = env.ledger().await;
     assert_eq!((carried.carried_over, carried.queued), (290, 290));
     assert!(carried.balances(), "{carried}");
 
-    line.publish((300..400).map(|n| numbered("t", n, 256)))
-        .await;
-    line.queued(390).await;
-    line.destination.restart().await;
+    env.publish((300..400).map(|n| numbered("t", n, 256))).await;
+    env.queued(390).await;
+    env.destination.restart().await;
     collector.until(400, TIMEOUT).await;
-    let after = line.drained(100).await;
+    let after = env.drained(100).await;
     assert_eq!(after.delivered, 390, "{after}");
     collector.barrier().await;
     let tally = collector.tally();
@@ -93,14 +85,15 @@ async fn i24_the_ledger_balances_across_restarts_with_every_kind_of_end() {
     let source = Mosquitto::start().await;
     let destination = ScriptedBroker::behaving(refusing).await;
     let config = TestConfig::between(source.url(), destination.url());
-    let installation = Installation::new(&config);
-    let mut bridge = installation.bridge(BRIDGE).start().await;
+    let mut bridge = Bridge::start(&config).await;
     for round in 1..=3_u64 {
         let topics = ["fine/1", "denied/1", "fine/2", "denied/2", "fine/3"];
         let messages = topics.map(|topic| RawPublish::new(topic, round.to_string()));
-        until_live(&bridge, "all/out", usize::try_from(round).unwrap()).await;
+        bridge
+            .until_live("all/out", usize::try_from(round).unwrap())
+            .await;
         publish(source.port(), messages).await;
-        let settled = until_drained(&bridge, 5).await;
+        let settled = bridge.drained(5).await;
         assert_eq!(
             settled.carried_over.cast_unsigned(),
             2 * (round - 1),
@@ -113,21 +106,16 @@ async fn i24_the_ledger_balances_across_restarts_with_every_kind_of_end() {
         );
         if round == 2 {
             until_acknowledged(&source, "bridge-plant", 10).await;
-            until_queue_is_empty_on_disk(&installation, "all/out").await;
+            until_queue_is_empty_on_disk(&bridge.installation, "all/out").await;
             bridge.kill().await;
         } else {
-            bridge.sigterm();
-            assert!(bridge.wait().await.success());
+            bridge.stop().await;
         }
-        bridge.relaunch();
-        bridge.ready().await;
-        let carried = ledger(&bridge).await;
+        bridge.start_again().await;
+        let carried = bridge.ledger().await;
         assert!(carried.balances(), "{carried}");
     }
-    wait_until("all are sent once", TIMEOUT, || {
-        destination.publish_count() >= 15
-    })
-    .await;
+    eventually("all are sent once", || destination.publish_count() >= 15).await;
     assert_eq!(
         destination.publish_count(),
         15,
@@ -145,51 +133,39 @@ async fn i09_each_binding_of_a_fan_out_delivers_all_of_its_own_across_a_kill() {
         MessageCollector::start(away.port(), "t/#").await,
     ];
     away.stop().await;
-    let installation = Installation::with(|port| {
-        format!(
-            "bridge: {{ id: test }}\n\
-             data_dir: data\n\
-             monitor: {{ listen: \"127.0.0.1:{port}\" }}\n\
-             sessions:\n\
-             \x20 plant: {{ url: \"{}\", client_id: plant }}\n\
-             \x20 up: {{ url: \"{}\", client_id: up }}\n\
-             \x20 away: {{ url: \"{}\", client_id: away, reconnect: {{ min: 20ms, max: 200ms }} }}\n\
-             routes:\n\
-             \x20 all:\n\
-             \x20   from: {{ session: plant, topics: [\"#\"] }}\n\
-             \x20   bindings: {{ up: {{ session: up }}, away: {{ session: away }} }}\n",
-            source.url(),
-            up.url(),
-            away.url(),
-        )
-    });
-    let mut bridge = installation.bridge(BRIDGE).start().await;
-    let until =
-        async |bridge: &BridgeProcess, binding, condition: &dyn Fn(&BindingLedger) -> bool| {
-            BindingLedger::until(bridge, ("all", binding), "its ledger", TIMEOUT, condition).await
-        };
-    until_live(&bridge, "all/up", 1).await;
+    let urls = [("up", up.url()), ("away", away.url())];
+    let mut bridge = BridgeBuilder::fan_out(&source.url(), &urls, "")
+        .start()
+        .await;
+    bridge.until_live("all/up", 1).await;
     publish(source.port(), (0..500).map(|n| numbered("t", n, 256))).await;
     collectors[0].until(500, TIMEOUT).await;
-    until(&bridge, "up", &|ledger| {
-        ledger.delivered == 500 && ledger.is_drained()
-    })
-    .await;
-    until(&bridge, "away", &|ledger| ledger.queued == 500).await;
+    bridge
+        .until_at(("all", "up"), "its ledger", |ledger| {
+            ledger.delivered == 500 && ledger.is_drained()
+        })
+        .await;
+    bridge
+        .until_at(("all", "away"), "its ledger", |ledger| ledger.queued == 500)
+        .await;
     until_acknowledged(&source, "plant", 500).await;
-    until_queue_is_empty_on_disk(&installation, "all/up").await;
+    until_queue_is_empty_on_disk(&bridge.installation, "all/up").await;
     bridge.kill().await;
-    bridge.relaunch();
-    bridge.ready().await;
-    until(&bridge, "away", &|ledger| ledger.carried_over == 500).await;
+    bridge.start_again().await;
+    bridge
+        .until_at(("all", "away"), "its ledger", |ledger| {
+            ledger.carried_over == 500
+        })
+        .await;
     publish(source.port(), (500..600).map(|n| numbered("t", n, 256))).await;
     away.restart().await;
     for (collector, binding) in collectors.iter().zip(["up", "away"]) {
         collector.until(600, TIMEOUT).await;
-        until(&bridge, binding, &|ledger| {
-            ledger.is_drained() && ledger.received >= 100
-        })
-        .await;
+        bridge
+            .until_at(("all", binding), "its ledger", |ledger| {
+                ledger.is_drained() && ledger.received >= 100
+            })
+            .await;
         collector.barrier().await;
         let tally = collector.tally();
         assert_eq!(tally.missing(600), [0_u64; 0], "{binding}");
@@ -203,38 +179,40 @@ async fn i09_each_binding_of_a_fan_out_delivers_all_of_its_own_across_a_kill() {
 
 #[tokio::test]
 async fn a_second_bridge_on_the_same_data_is_refused_and_harms_nothing() {
-    let line = Line::start(|config| config).await;
-    let other = TestConfig::between(line.source.url(), line.destination.url())
-        .top("# another port for the monitor, the same data");
-    let other = Installation::with(|port| {
-        let data = line.installation.data_dir();
-        let yaml = other.to_yaml(port);
-        yaml.replace("data_dir: data", &format!("data_dir: {}", data.display()))
-    });
-    let mut second = other.bridge(BRIDGE).spawn();
-    let status = second.wait().await;
-    assert_eq!(status.code(), Some(1), "{}", second.output());
-    let pid = line.bridge.pid().unwrap().to_string();
-    assert!(
-        second.stderr().contains(&pid),
-        "who holds it is not in: {}",
-        second.stderr()
+    let env = Fixture::start(|config| config).await;
+    let config = TestConfig::between(env.source.url(), env.destination.url());
+    let same_data = format!("data_dir: {}", env.installation.data_dir().display());
+    let second = Bridge::builder(&config).replace("data_dir: data", &same_data);
+    assert_says(
+        &second.fails_to_start().await,
+        &[&env.bridge.pid().unwrap().to_string()],
     );
-    let mut subscriber = line.subscriber().await;
-    line.publish([RawPublish::new("t", "x")]).await;
+    let mut subscriber = env.subscriber().await;
+    env.publish([RawPublish::new("t", "x")]).await;
     assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().topic, "t");
 }
 
 #[tokio::test]
 async fn a_monitor_port_in_use_stops_the_start_before_anything_connects() {
-    let line = Line::start(|config| config).await;
-    let taken = line.bridge.monitor_port();
+    let env = Fixture::start(|config| config).await;
+    let taken = env.bridge.monitor_port();
     let source = ScriptedBroker::accepting().await;
-    let config = TestConfig::between(source.url(), line.destination.url());
-    let installation = Installation::with(|_| config.to_yaml(taken));
-    let mut second = installation.bridge(BRIDGE).spawn();
-    assert_eq!(second.wait().await.code(), Some(1), "{}", second.output());
-    let printed = second.stderr();
-    assert!(printed.contains("monitor.listen"), "{printed}");
+    let config = TestConfig::between(source.url(), env.destination.url());
+    let second = BridgeBuilder::new(&|_| config.to_yaml(taken));
+    assert_says(&second.fails_to_start().await, &["monitor.listen"]);
     assert_eq!(source.connections(), 0);
+}
+
+#[tokio::test]
+async fn i11_a_reconnect_wakes_a_binding_although_no_message_arrives() {
+    let mut env = Fixture::start(|config| config).await;
+    env.destination.stop().await;
+    env.publish(messages(&["a"; 3])).await;
+    env.queued(3).await;
+    env.destination.restart().await;
+
+    // After 30 seconds, the binding would wake without a reason.
+    let (binding, limit) = (("all", "out"), Duration::from_secs(20));
+    let is_sent = |ledger: &BindingLedger| ledger.delivered == 3;
+    BindingLedger::until(&env.bridge, binding, "the queue is sent", limit, is_sent).await;
 }

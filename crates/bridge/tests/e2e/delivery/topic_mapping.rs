@@ -2,7 +2,7 @@
 
 use bridge_testkit::{Mosquitto, RawPublish};
 
-use crate::fixture::{Line, TIMEOUT, publish};
+use crate::fixture::{Fixture, TIMEOUT, publish};
 
 #[tokio::test]
 async fn retained_queued_and_live_messages_are_mapped_alike() {
@@ -13,22 +13,20 @@ async fn retained_queued_and_live_messages_are_mapped_alike() {
         [RawPublish::new("status/retained", "1").retained()],
     )
     .await;
-    let mut line = Line::between(source, destination, |config| {
-        config.binding("add_prefix: plants/7/")
-    })
-    .await;
-    line.drained(1).await;
-    line.publish([RawPublish::new("status/live", "2").retained()])
+    let builder = Fixture::builder(|config| config.binding("add_prefix: plants/7/"));
+    let mut env = builder.between(source, destination).await;
+    env.drained(1).await;
+    env.publish([RawPublish::new("status/live", "2").retained()])
         .await;
-    line.drained(2).await;
-    line.destination.stop().await;
-    line.publish([RawPublish::new("status/queued", "3").retained()])
+    env.drained(2).await;
+    env.destination.stop().await;
+    env.publish([RawPublish::new("status/queued", "3").retained()])
         .await;
-    line.queued(1).await;
-    line.destination.restart().await;
-    line.drained(3).await;
+    env.queued(1).await;
+    env.destination.restart().await;
+    env.drained(3).await;
 
-    let mut late = line.subscriber().await;
+    let mut late = env.subscriber().await;
     let retained = late.collect(3, TIMEOUT).await.unwrap();
     let mut topics: Vec<_> = retained.into_iter().map(|message| message.topic).collect();
     topics.sort();
@@ -38,10 +36,11 @@ async fn retained_queued_and_live_messages_are_mapped_alike() {
 
 #[tokio::test]
 async fn what_a_route_leaves_out_is_acknowledged_and_goes_nowhere() {
-    let line = Line::start(|config| config.topics(&["a/#"]).except(&["a/not/#", "a/+/not"])).await;
-    let mut subscriber = line.subscriber().await;
+    let env =
+        Fixture::start(|config| config.topics(&["a/#"]).except(&["a/not/#", "a/+/not"])).await;
+    let mut subscriber = env.subscriber().await;
     let topics = ["a/1", "a/not/1", "a/not", "a/x/not", "a/x/2"];
-    line.publish(topics.map(|topic| RawPublish::new(topic, topic)))
+    env.publish(topics.map(|topic| RawPublish::new(topic, topic)))
         .await;
     let arrived = subscriber.collect(2, TIMEOUT).await.unwrap();
     let arrived: Vec<_> = arrived
@@ -49,20 +48,20 @@ async fn what_a_route_leaves_out_is_acknowledged_and_goes_nowhere() {
         .map(|message| message.topic.as_str())
         .collect();
     assert_eq!(arrived, ["a/1", "a/x/2"]);
-    line.drained(2).await;
+    env.drained(2).await;
 }
 
 #[tokio::test]
 async fn every_message_of_a_topic_is_mapped_not_only_the_first() {
-    let line = Line::start(|config| {
+    let env = Fixture::start(|config| {
         config
             .topics(&["sensors/+/#", "other/#"])
             .binding("topic: \"plants/{topic[1]}/{session}/{route}/{topic[2..]}\"")
     })
     .await;
-    let mut subscriber = line.subscriber().await;
+    let mut subscriber = env.subscriber().await;
     let sent = (0..30).map(|n| RawPublish::new(format!("sensors/{}/t/°C", n % 3), n.to_string()));
-    line.publish(sent).await;
+    env.publish(sent).await;
     let arrived = subscriber.collect(30, TIMEOUT).await.unwrap();
     for (n, message) in arrived.iter().enumerate() {
         let expected = format!("plants/{}/plant/all/t/°C", n % 3);
@@ -75,14 +74,14 @@ async fn every_message_of_a_topic_is_mapped_not_only_the_first() {
 
 #[tokio::test]
 async fn a_prefix_is_taken_off() {
-    let line = Line::start(|config| {
+    let env = Fixture::start(|config| {
         config
             .topics(&["plants/7/#"])
             .binding("strip_prefix: plants/7/")
     })
     .await;
-    let mut subscriber = line.subscriber().await;
-    line.publish([
+    let mut subscriber = env.subscriber().await;
+    env.publish([
         RawPublish::new("plants/7/plants/7/t", "1"),
         RawPublish::new("plants/8/t", "not ours"),
         RawPublish::new("plants/7/t", "2"),

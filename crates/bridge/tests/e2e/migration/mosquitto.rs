@@ -7,24 +7,22 @@ mod switch;
 
 use std::collections::BTreeMap;
 
-use bridge_testkit::{
-    ClientOptions, Mosquitto, Nats, ProtocolLevel, RawPublish, wait_for, wait_until,
-};
+use bridge_testkit::{ClientOptions, Mosquitto, Nats, ProtocolLevel, RawPublish, wait_for};
 
-use self::comparison::{BridgeCase, BridgedSite, run_result_of};
-use crate::fixture::{TIMEOUT, publish, subscriber};
+use self::comparison::{BridgeCase, BridgedBrokers, run_result_of};
+use crate::fixture::{TIMEOUT, eventually, publish, subscriber};
 
 /// How often each thing was seen, such as `remote1 gets a/1: local outage q1, with QoS 1`.
 type Observations = BTreeMap<String, usize>;
 
 /// Publishes to each topic at each broker. The payload says where, when and how.
 async fn publish_everywhere(
-    site: &mut BridgedSite,
+    bridged: &mut BridgedBrokers,
     case: &BridgeCase,
     phase: &str,
     kinds: &[(u8, bool)],
 ) {
-    for (broker, topics) in site.brokers.iter_mut().zip(case.topics) {
+    for (broker, topics) in bridged.brokers.iter_mut().zip(case.topics) {
         for topic in *topics {
             for &(qos, retain) in kinds {
                 let kind = if retain { "retained" } else { "plain" };
@@ -43,36 +41,40 @@ async fn publish_everywhere(
 /// Returns what was seen, and what `import` has printed.
 async fn observe(case: &BridgeCase, is_imported: bool) -> (Observations, String) {
     const PLAIN: [(u8, bool); 3] = [(0, false), (1, false), (2, false)];
-    let mut site = BridgedSite::start(case, is_imported).await;
-    publish_everywhere(&mut site, case, "before", &[(1, true)]).await;
-    site.connect().await;
-    until_states(&site, case, "1").await;
+    let mut bridged = BridgedBrokers::start(case, is_imported).await;
+    publish_everywhere(&mut bridged, case, "before", &[(1, true)]).await;
+    bridged.connect().await;
+    until_states(&bridged, case, "1").await;
     publish_everywhere(
-        &mut site,
+        &mut bridged,
         case,
         "live",
         &[&PLAIN[..], &[(1, true)]].concat(),
     )
     .await;
-    site.settle().await;
+    bridged.settle().await;
     let mut all = Observations::new();
-    record(&mut site, &mut all, "first retains", true).await;
-    site.disconnect().await;
-    until_states(&site, case, "0").await;
+    record(&mut bridged, &mut all, "first retains", true).await;
+    bridged.disconnect().await;
+    until_states(&bridged, case, "0").await;
     publish_everywhere(
-        &mut site,
+        &mut bridged,
         case,
         "outage",
         &[&PLAIN[..], &[(0, true)]].concat(),
     )
     .await;
-    site.until_received().await;
-    site.connect().await;
-    until_states(&site, case, "1").await;
-    publish_everywhere(&mut site, case, "after", &PLAIN).await;
-    site.settle().await;
-    record(&mut site, &mut all, "retains", !case.two_way).await;
-    for broker in site.brokers.iter().filter(|_| case.two_way && is_imported) {
+    bridged.until_received().await;
+    bridged.connect().await;
+    until_states(&bridged, case, "1").await;
+    publish_everywhere(&mut bridged, case, "after", &PLAIN).await;
+    bridged.settle().await;
+    record(&mut bridged, &mut all, "retains", !case.two_way).await;
+    for broker in bridged
+        .brokers
+        .iter()
+        .filter(|_| case.two_way && is_imported)
+    {
         for value in broker.retained_values().await {
             if !value.text().contains("outage") {
                 all.insert(
@@ -82,18 +84,18 @@ async fn observe(case: &BridgeCase, is_imported: bool) -> (Observations, String)
             }
         }
     }
-    (all, site.report())
+    (all, bridged.report())
 }
 
 /// Waits until the local broker has this state for each connection that publishes one.
-async fn until_states(site: &BridgedSite, case: &BridgeCase, state: &str) {
+async fn until_states(bridged: &BridgedBrokers, case: &BridgeCase, state: &str) {
     let notifying = case
         .connections
         .iter()
         .filter(|it| !it.contains("notifications false"))
         .count();
     wait_for(state, TIMEOUT, async || {
-        let values = site.brokers[0].retained_values().await;
+        let values = bridged.brokers[0].retained_values().await;
         let states = values
             .iter()
             .filter(|it| it.topic.ends_with("state") && it.text() == state);
@@ -104,12 +106,12 @@ async fn until_states(site: &BridgedSite, case: &BridgeCase, state: &str) {
 
 /// Adds the messages that have arrived and, `with_retained`, the retained messages and values.
 async fn record(
-    site: &mut BridgedSite,
+    bridged: &mut BridgedBrokers,
     all: &mut Observations,
     retains: &str,
     with_retained: bool,
 ) {
-    for broker in &mut site.brokers {
+    for broker in &mut bridged.brokers {
         let name = &broker.name;
         for message in broker.seen.drain(..) {
             let (topic, text, qos) = (&message.topic, message.text(), message.qos);
@@ -425,7 +427,7 @@ async fn the_configuration_of_init_runs() {
     let folder = tempfile::tempdir().unwrap();
     let mut subscriber = subscriber(destination.port()).await;
     let _bridge = run_result_of(&["init", &source.url(), &destination.url()], folder.path()).await;
-    wait_until("the bridge subscribes", TIMEOUT, || {
+    eventually("the bridge subscribes", || {
         source.log().contains("Sending SUBACK")
     })
     .await;

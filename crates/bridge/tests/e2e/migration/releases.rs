@@ -3,15 +3,12 @@
 
 mod windows;
 
-use std::env;
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::{env, fs};
 
-use bridge_testkit::{Installation, Mosquitto, RawPublish, TestConfig};
+use bridge_testkit::{Mosquitto, RawPublish, TestConfig};
 
-use crate::fixture::{
-    BRIDGE, TIMEOUT, asked, publish, said, subscriber, tested_program, until, until_queued,
-};
+use crate::fixture::{Bridge, TIMEOUT, json_of, publish, stdout_of, subscriber};
 
 /// Each folder in it has the name of a release.
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/releases");
@@ -57,35 +54,32 @@ async fn the_data_of_earlier_releases_is_read_and_delivered() {
         let source = Mosquitto::start().await;
         let destination = Mosquitto::start().await;
         let mut arrivals = subscriber(destination.port()).await;
-        let installation = Installation::new(&with_alarms(&source, &destination));
+        let builder = Bridge::builder(&with_alarms(&source, &destination));
+        let installation = &builder.installation;
         copy(&release.join("alarms"), &installation.data_dir());
 
         // It fails if there is damage.
-        said(&installation, "journal verify DATA").await;
-        let dead = asked(&installation, "dead-letters list DATA").await;
+        stdout_of(installation, "journal verify DATA").await;
+        let dead = json_of(installation, "dead-letters list DATA").await;
         assert_eq!(dead["dead_letters"][0]["topic"], "dead", "{dead}");
-        let found = said(&installation, "find DATA --text 4713").await;
+        let found = stdout_of(installation, "find DATA --text 4713").await;
         assert!(
             found.contains("second") && found.contains("merged"),
             "{found}"
         );
-        let file = installation.config_path();
-        let redrive = format!(
-            "dead-letters redrive --offline --config {} --all --yes",
-            file.display()
-        );
-        said(&installation, &redrive).await;
-
-        let bridge = installation.bridge(BRIDGE).start().await;
+        let redrive = "dead-letters redrive --offline --config FILE --all --yes";
+        stdout_of(installation, redrive).await;
+        let bridge = builder.start().await;
         let arrived = arrivals.collect(4, TIMEOUT).await.unwrap();
         let mut topics: Vec<_> = arrived.iter().map(|message| &*message.topic).collect();
         // Other topics may overtake a deferred message.
         topics.retain(|topic| *topic != "deferred");
         assert_eq!(topics, ["first", "second", "dead"], "{}", release.display());
-        until(&bridge, "all are delivered", |ledger| {
-            ledger.is_drained() && ledger.delivered == 4
-        })
-        .await;
+        bridge
+            .until("all are delivered", |ledger| {
+                ledger.is_drained() && ledger.delivered == 4
+            })
+            .await;
         // Only an alarm that is still raised can be cleared.
         publish(source.port(), [RawPublish::new("first", "0")]).await;
         let arrived = arrivals.collect(1, TIMEOUT).await.unwrap();
@@ -95,6 +89,7 @@ async fn the_data_of_earlier_releases_is_read_and_delivered() {
 
 /// `cargo xtask release` runs it: writes the data of the release `RELEASE`. `BRIDGE_PROGRAM` may name
 /// the program of that release.
+#[cfg(feature = "postgres")]
 #[tokio::test]
 #[ignore = "a tool: it writes the data for the other tests of this module"]
 async fn keep_the_data_of_this_release() {
@@ -116,30 +111,27 @@ async fn keep_alarms(folder: &Path) {
                 "deferred: {{ window: {window}, retry_interval: 1s }}"
             ))
     };
-    let installation = Installation::new(&config("1s"));
     let later = config("1h");
-    let mut bridge = installation.bridge(tested_program()).start().await;
+    let mut bridge = Bridge::start(&config("1s")).await;
     publish(source.port(), [RawPublish::new("dead", "4710")]).await;
-    until(&bridge, "it is a dead letter", |ledger| {
-        ledger.dead_letters == 1
-    })
-    .await;
-    bridge.sigterm();
-    assert!(bridge.wait().await.success());
+    bridge
+        .until("it is a dead letter", |ledger| ledger.dead_letters == 1)
+        .await;
+    bridge.stop().await;
 
-    installation.reconfigure(&later);
-    bridge.relaunch();
-    bridge.ready().await;
+    bridge.installation.reconfigure(&later);
+    bridge.start_again().await;
     publish(source.port(), [RawPublish::new("deferred", "4711")]).await;
-    until(&bridge, "it is deferred", |ledger| ledger.deferred == 1).await;
+    bridge
+        .until("it is deferred", |ledger| ledger.deferred == 1)
+        .await;
     destination.stop().await;
     let waiting = [
         RawPublish::new("first", "4712"),
         RawPublish::new("second", "4713"),
     ];
     publish(source.port(), waiting).await;
-    until_queued(&bridge, 2).await;
-    bridge.sigterm();
-    assert!(bridge.wait().await.success());
-    copy(&installation.data_dir(), folder);
+    bridge.queued(2).await;
+    bridge.stop().await;
+    copy(&bridge.installation.data_dir(), folder);
 }

@@ -11,14 +11,13 @@ use std::time::Duration;
 
 use bridge_runtime::ConditionType as Type;
 use bridge_testkit::{
-    Behaviour, BridgeProcess, CertificateAuthority, CertifiedKeyFiles, Installation, Mosquitto,
-    Postgres, Prometheus, PublishReply, RawClient, RawDisconnect, RawPublish, ScriptedBroker,
-    TestConfig, wait_for,
+    Behaviour, CertificateAuthority, CertifiedKeyFiles, Mosquitto, Postgres, Prometheus,
+    PublishReply, RawClient, RawDisconnect, RawPublish, ScriptedBroker, TestConfig, wait_for,
 };
 
 use self::views::{Views, command, conditions, with_admin};
-use crate::fixture::{BRIDGE, Line, TIMEOUT, publish, until_live, until_queued};
-use crate::replicas::leave::Member;
+use crate::fixture::{Bridge, Fixture, TIMEOUT, publish};
+use crate::replicas::leave::{sharing, until_one_is_away};
 
 fn rules() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../config/prometheus/rules.yaml")
@@ -67,56 +66,52 @@ async fn answering(code: &Arc<AtomicU8>) -> ScriptedBroker {
 
 async fn down(views: &Views) {
     let prometheus = &views.prometheus;
-    let mut line = Line::start(|config| config).await;
-    let port = line.bridge.monitor_port();
+    let mut env = Fixture::start(|config| config).await;
+    let port = env.bridge.monitor_port();
     prometheus.watch(port);
     prometheus.until("BridgeDown", Some(port), false).await;
-    line.bridge.kill().await;
+    env.bridge.kill().await;
     fires(prometheus, port, "BridgeDown", async || {
-        line.bridge.relaunch();
+        env.bridge.relaunch();
     })
     .await;
 }
 
 async fn session_down(views: &Views) {
     let prometheus = &views.prometheus;
-    let mut line = Line::start(|config| {
+    let mut env = Fixture::start(|config| {
         with_admin(config).binding("queue: { max_entries: 1, on_full: drop_newest }")
     })
     .await;
-    let port = line.bridge.monitor_port();
+    let port = env.bridge.monitor_port();
     prometheus.watch(port);
-    line.destination.stop().await;
+    env.destination.stop().await;
     let messages = ["a", "b", "c"].map(|topic| RawPublish::new(topic, "1"));
     let dropped = async {
         prometheus
             .until("BridgeSessionDown", Some(port), true)
             .await;
-        line.publish(messages).await;
+        env.publish(messages).await;
         fires(prometheus, port, "BridgeMessagesDropped", async || ()).await;
     };
     dropped.await;
     views
         .show(
-            &line.bridge,
+            &env.bridge,
             Type::DestinationDown,
             "destination cloud is not connected",
         )
         .await;
     views
-        .show(
-            &line.bridge,
-            Type::MessagesDropped,
-            "on_full is drop_newest",
-        )
+        .show(&env.bridge, Type::MessagesDropped, "on_full is drop_newest")
         .await;
     prometheus.until("BridgeQueueOld", Some(port), true).await;
     fires(prometheus, port, "BridgeSessionDown", async || {
-        line.destination.restart().await;
+        env.destination.restart().await;
     })
     .await;
     prometheus.until("BridgeQueueOld", Some(port), false).await;
-    views.end(&line.bridge, Type::DestinationDown).await;
+    views.end(&env.bridge, Type::DestinationDown).await;
 }
 
 async fn subscription_refused(views: &Views) {
@@ -126,11 +121,11 @@ async fn subscription_refused(views: &Views) {
     let behaviour = Behaviour::new().suback(move |_| granted.load(Ordering::SeqCst));
     let source = ScriptedBroker::behaving(behaviour).await;
     let destination = ScriptedBroker::accepting().await;
-    let installation = Installation::new(&with_admin(TestConfig::between(
+    let bridge = Bridge::builder(&with_admin(TestConfig::between(
         source.url(),
         destination.url(),
-    )));
-    let bridge = installation.bridge(BRIDGE).spawn();
+    )))
+    .spawn();
     let port = bridge.monitor_port();
     prometheus.watch(port);
     views
@@ -157,9 +152,8 @@ async fn refused_messages(views: &Views) {
     let few = config
         .clone()
         .binding("dead_letters: { max_entries: 1, on_full: hold }");
-    let installation = Installation::new(&few);
-    let bridge = installation.bridge(BRIDGE).start().await;
-    until_live(&bridge, "all/out", 1).await;
+    let bridge = Bridge::start(&few).await;
+    bridge.until_live("all/out", 1).await;
     let port = bridge.monitor_port();
     prometheus.watch(port);
     prometheus.until("BridgeDown", Some(port), false).await;
@@ -194,7 +188,7 @@ async fn refused_messages(views: &Views) {
         )
         .await;
     fires(prometheus, port, "BridgeDeadLettersFull", async || {
-        installation.reconfigure(&config);
+        bridge.installation.reconfigure(&config);
         bridge.sighup();
     })
     .await;
@@ -209,11 +203,11 @@ async fn lost_at_source(views: &Views) {
     let prometheus = &views.prometheus;
     let mut source = Mosquitto::builder().persistence(false).start().await;
     let destination = Mosquitto::start().await;
-    let installation = Installation::new(&with_admin(TestConfig::between(
+    let bridge = Bridge::start(&with_admin(TestConfig::between(
         source.url(),
         destination.url(),
-    )));
-    let bridge = installation.bridge(BRIDGE).start().await;
+    )))
+    .await;
     let port = bridge.monitor_port();
     prometheus.watch(port);
     prometheus.until("BridgeDown", Some(port), false).await;
@@ -258,11 +252,11 @@ async fn client_id_taken(views: &Views) {
     })
     .await;
     let destination = ScriptedBroker::accepting().await;
-    let installation = Installation::new(&with_admin(TestConfig::between(
+    let bridge = Bridge::builder(&with_admin(TestConfig::between(
         source.url(),
         destination.url(),
-    )));
-    let bridge = installation.bridge(BRIDGE).spawn();
+    )))
+    .spawn();
     let port = bridge.monitor_port();
     prometheus.watch(port);
     fires(prometheus, port, "BridgeClientIdTaken", async || {
@@ -284,8 +278,7 @@ async fn connection_unstable(views: &Views) {
         ScriptedBroker::accepting().await,
     );
     let config = with_admin(TestConfig::between(source.url(), destination.url()));
-    let installation = Installation::new(&config);
-    let bridge = installation.bridge(BRIDGE).start().await;
+    let bridge = Bridge::start(&config).await;
     wait_for("the closes are reported", TIMEOUT, async || {
         destination.close_all();
         let found = conditions(&bridge, Type::ConnectionUnstable).await?;
@@ -305,42 +298,17 @@ async fn connection_unstable(views: &Views) {
     );
 }
 
-fn may_mount() -> bool {
-    let mut probe = std::process::Command::new("unshare");
-    probe
-        .args(["--mount", "true"])
-        .status()
-        .is_ok_and(|status| status.success())
-}
-
-/// The data folder is a small disk of its own, if this user may mount one.
+/// The data folder is a small disk of its own.
 async fn disk_full(views: &Views) {
     let prometheus = &views.prometheus;
     let source = Mosquitto::builder().persistence(true).start().await;
     let mut destination = Mosquitto::start().await;
-    let installation = Installation::new(&with_admin(TestConfig::between(
-        source.url(),
-        destination.url(),
-    )));
-    let data = installation.data_dir();
-    std::fs::create_dir(&data).unwrap();
-    let small = "mount -t tmpfs -o size=80m tmpfs \"$0\" && exec \"$@\"";
-    let bridge = BridgeProcess::builder("unshare")
-        .args(["--mount", "sh", "-c", small])
-        .arg(&data)
-        .arg(BRIDGE)
-        .arg("run")
-        .arg(installation.config_path());
-    if !may_mount() {
-        return;
-    }
-    let port = monitor_port(&installation);
-    let bridge = bridge.monitor_port(port).start().await;
-    until_live(&bridge, "all/out", 1).await;
+    let config = with_admin(TestConfig::between(source.url(), destination.url()));
+    let bridge = Bridge::builder(&config).on_volume(80).start().await;
+    let port = bridge.monitor_port();
+    bridge.until_live("all/out", 1).await;
     prometheus.watch(port);
-    // Seen from outside of its namespace.
-    let inside = format!("/proc/{}/root{}", bridge.pid().unwrap(), data.display());
-    let filler = Path::new(&inside).join("filler");
+    let filler = bridge.installation.data_dir().join("filler");
     let _ = std::fs::write(&filler, vec![0; 100 << 20]);
     views
         .show(&bridge, Type::StoreNearlyFull, "0 B of 80.0 MiB are free")
@@ -393,27 +361,16 @@ async fn disk_full(views: &Views) {
     }
 }
 
-/// The port that the configuration names.
-fn monitor_port(installation: &Installation) -> u16 {
-    let config = std::fs::read_to_string(installation.config_path()).unwrap();
-    let rest = config
-        .split_once("monitor: { listen: \"127.0.0.1:")
-        .unwrap()
-        .1;
-    rest.split('"').next().unwrap().parse().unwrap()
-}
-
 async fn disk_fails(views: &Views) {
     let prometheus = &views.prometheus;
-    let mut line = Line::start(with_admin).await;
-    let port = line.bridge.monitor_port();
-    line.destination.stop().await;
-    line.publish((0..100).map(|n| RawPublish::new("a", format!("message {n}"))))
+    let mut env = Fixture::start(with_admin).await;
+    let port = env.bridge.monitor_port();
+    env.destination.stop().await;
+    env.publish((0..100).map(|n| RawPublish::new("a", format!("message {n}"))))
         .await;
-    until_queued(&line.bridge, 100).await;
-    line.bridge.sigterm();
-    line.bridge.wait().await;
-    let journal = line.installation.data_dir().join("journal");
+    env.queued(100).await;
+    env.bridge.stop().await;
+    let journal = env.installation.data_dir().join("journal");
     let segment = std::fs::read_dir(journal)
         .unwrap()
         .map(|entry| entry.unwrap().path())
@@ -426,16 +383,15 @@ async fn disk_fails(views: &Views) {
         .unwrap();
     bytes[middle] ^= 1;
     std::fs::write(&segment, bytes).unwrap();
-    line.bridge.relaunch();
+    env.bridge.relaunch();
     prometheus.watch(port);
     views
-        .show(&line.bridge, Type::StoreDamaged, "the journal was damaged")
+        .show(&env.bridge, Type::StoreDamaged, "the journal was damaged")
         .await;
     fires(prometheus, port, "BridgeDiskFails", async || {
         // Damage is told once.
-        line.bridge.sigterm();
-        line.bridge.wait().await;
-        line.bridge.relaunch();
+        env.bridge.stop().await;
+        env.bridge.relaunch();
     })
     .await;
 }
@@ -448,14 +404,14 @@ async fn database_fails(views: &Views) {
         database.url(),
         database.password_file().display()
     );
-    let line = Line::start(|config| with_admin(config).top(store)).await;
-    let port = line.bridge.monitor_port();
+    let env = Fixture::start(|config| with_admin(config).top(store)).await;
+    let port = env.bridge.monitor_port();
     prometheus.watch(port);
     prometheus.until("BridgeDown", Some(port), false).await;
     database.kill().await;
     views
         .show(
-            &line.bridge,
+            &env.bridge,
             Type::StoreFailing,
             "the store of the queues fails",
         )
@@ -464,7 +420,7 @@ async fn database_fails(views: &Views) {
         database.restart().await;
     })
     .await;
-    views.end(&line.bridge, Type::StoreFailing).await;
+    views.end(&env.bridge, Type::StoreFailing).await;
 }
 
 async fn no_active_replica(views: &Views) {
@@ -477,37 +433,37 @@ async fn no_active_replica(views: &Views) {
         at("shared/lease").display()
     );
     let exclusive = "session_mode: exclusive";
-    let mut line = Line::start(|config| {
+    let mut env = Fixture::start(|config| {
         with_admin(config)
             .top(lease)
             .plant(exclusive)
             .cloud(exclusive)
     })
     .await;
-    until_live(&line.bridge, "all/out", 1).await;
-    line.destination.stop().await;
-    line.publish([RawPublish::new("a", "1")]).await;
-    line.queued(1).await;
-    prometheus.watch(line.bridge.monitor_port());
+    env.until_live("all/out", 1).await;
+    env.destination.stop().await;
+    env.publish([RawPublish::new("a", "1")]).await;
+    env.queued(1).await;
+    prometheus.watch(env.bridge.monitor_port());
     std::fs::rename(at("shared"), at("away")).unwrap();
     prometheus.until("BridgeNoActiveReplica", None, true).await;
     views
         .show(
-            &line.bridge,
+            &env.bridge,
             Type::NoActiveReplica,
             "no replica is known to be active",
         )
         .await;
     views
         .show(
-            &line.bridge,
+            &env.bridge,
             Type::QueueUnattended,
             "all/out wait at this replica, which is on standby",
         )
         .await;
     std::fs::rename(at("away"), at("shared")).unwrap();
-    views.end(&line.bridge, Type::NoActiveReplica).await;
-    views.end(&line.bridge, Type::QueueUnattended).await;
+    views.end(&env.bridge, Type::NoActiveReplica).await;
+    views.end(&env.bridge, Type::QueueUnattended).await;
     prometheus.until("BridgeNoActiveReplica", None, false).await;
     println!("BridgeNoActiveReplica");
 }
@@ -518,7 +474,7 @@ async fn certificate_ends(views: &Views) {
     let server = authority.server();
     let broker = Mosquitto::builder().mutual_tls(&server, authority.certificate());
     let (source, destination) = (Mosquitto::start().await, broker.start().await);
-    let today = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC);
+    let today = jiff::Timestamp::now().to_zoned_datetime(jiff::tz::TimeZone::UTC);
     let soon = today.checked_add(jiff::Span::new().days(5)).unwrap();
     let month = u8::try_from(soon.month()).unwrap();
     let day = u8::try_from(soon.day()).unwrap();
@@ -540,9 +496,8 @@ async fn certificate_ends(views: &Views) {
         files.key.display()
     );
     let url = format!("mqtts://localhost:{}", destination.mutual_tls_port());
-    let installation =
-        Installation::new(&with_admin(TestConfig::between(source.url(), url)).cloud(&tls));
-    let bridge = installation.bridge(BRIDGE).start().await;
+    let bridge =
+        Bridge::start(&with_admin(TestConfig::between(source.url(), url)).cloud(&tls)).await;
     let port = bridge.monitor_port();
     prometheus.watch(port);
     views
@@ -562,7 +517,7 @@ async fn certificate_ends(views: &Views) {
     put(&ends);
     let http = with_admin(TestConfig::between(source.url(), "https://localhost:1/")).cloud(tls);
     let yaml = http.to_yaml(port).replace("client_id: bridge-cloud", "");
-    std::fs::write(installation.config_path(), yaml).unwrap();
+    std::fs::write(bridge.installation.config_path(), yaml).unwrap();
     bridge.sighup();
     views
         .show(&bridge, Type::DestinationDown, "https://localhost:1")
@@ -581,39 +536,37 @@ async fn members(views: &Views) {
     let database = Postgres::start().await;
     let config = TestConfig::between(source.url(), destination.url());
     let config = with_admin(config).topics(&["$share/group/#"]);
-    let staying = Member::sharing(&config, &database, 0).await;
-    let mut away = Member::sharing(&config, &database, 1).await;
-    let port = staying.bridge.monitor_port();
+    let staying = sharing(&config, &database, 0).await;
+    let mut away = sharing(&config, &database, 1).await;
+    let port = staying.monitor_port();
     views.prometheus.watch(port);
-    away.bridge.kill().await;
-    staying.until_one_is_away(true).await;
+    away.kill().await;
+    until_one_is_away(&staying, true).await;
     views
-        .show(&staying.bridge, Type::MemberAway, "edge-1 is away")
+        .show(&staying, Type::MemberAway, "edge-1 is away")
         .await;
     fires(&views.prometheus, port, "BridgeMemberAway", async || {
-        away.restart().await;
+        away.start_again().await;
     })
     .await;
-    command(&away.bridge, &["leave"]).await.unwrap();
-    views
-        .show(&away.bridge, Type::Leaving, "has left its group")
-        .await;
+    command(&away, &["leave"]).await.unwrap();
+    views.show(&away, Type::Leaving, "has left its group").await;
 }
 
 async fn by_hand(views: &Views) {
     let prometheus = &views.prometheus;
-    let mut line = Line::start(with_admin).await;
-    let port = line.bridge.monitor_port();
+    let mut env = Fixture::start(with_admin).await;
+    let port = env.bridge.monitor_port();
     prometheus.watch(port);
     let steer = async |verb| {
-        command(&line.bridge, &["bindings", verb, "all/out"])
+        command(&env.bridge, &["bindings", verb, "all/out"])
             .await
             .unwrap();
     };
     steer("pause").await;
     views
         .show(
-            &line.bridge,
+            &env.bridge,
             Type::BindingPaused,
             "an operator has paused all/out",
         )
@@ -623,14 +576,14 @@ async fn by_hand(views: &Views) {
     })
     .await;
 
-    let file = line.installation.config_path();
+    let file = env.installation.config_path();
     let good = std::fs::read(&file).unwrap();
     std::fs::write(&file, "bridge: [").unwrap();
-    line.bridge.sighup();
-    views.end(&line.bridge, Type::BindingPaused).await;
+    env.bridge.sighup();
+    views.end(&env.bridge, Type::BindingPaused).await;
     views
         .show(
-            &line.bridge,
+            &env.bridge,
             Type::ReloadRejected,
             "the changed configuration file is not in use",
         )
@@ -641,39 +594,35 @@ async fn by_hand(views: &Views) {
         "BridgeConfigurationNotApplied",
         async || {
             std::fs::write(&file, &good).unwrap();
-            line.bridge.sighup();
+            env.bridge.sighup();
         },
     )
     .await;
-    views.end(&line.bridge, Type::ReloadRejected).await;
+    views.end(&env.bridge, Type::ReloadRejected).await;
 
     let renamed = String::from_utf8_lossy(&good).replace("bridge-cloud", "other");
     std::fs::write(&file, renamed).unwrap();
     views
-        .show(
-            &line.bridge,
-            Type::ReloadWaiting,
-            "only a reload applies it",
-        )
+        .show(&env.bridge, Type::ReloadWaiting, "only a reload applies it")
         .await;
-    line.bridge.sighup();
-    views.end(&line.bridge, Type::ReloadWaiting).await;
+    env.bridge.sighup();
+    views.end(&env.bridge, Type::ReloadWaiting).await;
 
     // The source gets another broker and client id, without `moved_from`.
-    line.source.stop().await;
+    env.source.stop().await;
     let successor = Mosquitto::start().await;
     let moved = String::from_utf8_lossy(&good)
-        .replace(&line.source.url(), &successor.url())
+        .replace(&env.source.url(), &successor.url())
         .replace("bridge-plant", "moved");
     std::fs::write(&file, &moved).unwrap();
-    line.bridge.sighup();
+    env.bridge.sighup();
     views
-        .show(&line.bridge, Type::SessionLeftBehind, "bridge-plant")
+        .show(&env.bridge, Type::SessionLeftBehind, "bridge-plant")
         .await;
     let abandoned = moved + "removed: [bridge-plant]\n";
     std::fs::write(&file, abandoned).unwrap();
-    line.bridge.sighup();
-    views.end(&line.bridge, Type::SessionLeftBehind).await;
+    env.bridge.sighup();
+    views.end(&env.bridge, Type::SessionLeftBehind).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -698,10 +647,7 @@ async fn i32_each_condition_and_each_alert_is_there_with_its_cause_and_ends_with
         Box::pin(members(watch)),
         Box::pin(flow::all(watch)),
     );
-    let mut unseen = views.unseen();
-    let on_a_small_disk = [Type::DiskFull, Type::StoreNearlyFull, Type::TrailIncomplete];
-    unseen.retain(|kind| may_mount() || !on_a_small_disk.contains(kind));
-    assert_eq!(unseen, []);
+    assert_eq!(views.unseen(), []);
 }
 
 #[tokio::test]

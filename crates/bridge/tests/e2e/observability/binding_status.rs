@@ -1,10 +1,8 @@
 //! How idle, held and blocked bindings appear in metrics, in `/readyz` and in commands.
 
-use bridge_testkit::{PortLease, wait_for};
+use bridge_testkit::wait_for;
 
-use crate::admin::api::{Admin, TOKEN};
-use crate::fixture::scripted::{Grant, Judged};
-use crate::fixture::{TIMEOUT, asked, until, until_drained};
+use crate::fixture::{Fixture, Grant, ScriptedFixture, TIMEOUT, json_of, messages};
 
 /// The state of the only binding in metrics and `/readyz`.
 #[derive(Debug, PartialEq, Eq)]
@@ -17,14 +15,14 @@ struct Seen {
     conditions: Vec<String>,
 }
 
-async fn seen(judged: &Judged) -> Seen {
-    let answer = judged.bridge.get("/readyz?level=full").await.unwrap();
+async fn seen(env: &ScriptedFixture) -> Seen {
+    let answer = env.get("/readyz?level=full").await.unwrap();
     assert_eq!(
         answer.status == 200,
         answer.body.starts_with("ready\n"),
         "{answer:?}"
     );
-    let metrics = judged.bridge.metrics().await;
+    let metrics = env.metrics().await;
     let whole = |name: &str| metrics.whole(name, &[]).unwrap();
     let cloud = [("session", "cloud")];
     Seen {
@@ -41,12 +39,12 @@ async fn seen(judged: &Judged) -> Seen {
     }
 }
 
-async fn until_seen(judged: &Judged, what: &str, expected: Seen) {
+async fn until_seen(env: &ScriptedFixture, what: &str, expected: Seen) {
     let mut latest = None;
     let found = tokio::time::timeout(
         TIMEOUT,
         wait_for(what, TIMEOUT * 2, async || {
-            let now = seen(judged).await;
+            let now = seen(env).await;
             let found = now == expected;
             latest = Some(now);
             found.then_some(())
@@ -72,32 +70,21 @@ const BLOCKED: &str = "destination cloud has not taken the first message of all/
 #[tokio::test]
 async fn i12_idle_held_and_blocked_differ_in_every_view() {
     let quota = Grant::default();
-    let admin = PortLease::take();
-    let listen = format!("127.0.0.1:{}", admin.port());
     let withholding = quota.withholding(0x97, |_| true);
-    let mut judged = Judged::start(withholding, |config| {
-        config.top(format!("admin: {{ listen: \"{listen}\", token: {TOKEN} }}"))
-    })
-    .await;
-    until_seen(&judged, "idle", state(1, 0, 0, 0, &[])).await;
-    judged.lose_the_line().await;
-    until_seen(&judged, "away", state(0, 0, 0, 0, &[AWAY])).await;
-    judged.publish(&["a", "b"]).await;
+    let builder = Fixture::builder(|config| config).with_admin();
+    let mut env = builder.start_scripted(withholding).await;
+    until_seen(&env, "idle", state(1, 0, 0, 0, &[])).await;
+    env.cut_uplink().await;
+    until_seen(&env, "away", state(0, 0, 0, 0, &[AWAY])).await;
+    env.publish(messages(&["a", "b"])).await;
     let held = [BLOCKED];
-    until_seen(&judged, "held", state(0, 2, 0, 1, &[AWAY])).await;
-    judged.line.accept().await;
-    until_seen(&judged, "blocked", state(1, 2, 0, 1, &held)).await;
-    wait_for(
-        "it has lasted long enough to be critical",
-        TIMEOUT,
-        async || {
-            let answer = judged.bridge.get("/readyz?level=full").await.unwrap();
-            (answer.status == 503).then_some(())
-        },
-    )
-    .await;
-    assert_eq!(judged.bridge.get("/readyz").await.unwrap().status, 200);
-    let admin = Admin(admin.port());
+    until_seen(&env, "held", state(0, 2, 0, 1, &[AWAY])).await;
+    env.uplink_mut().accept().await;
+    until_seen(&env, "blocked", state(1, 2, 0, 1, &held)).await;
+    // After some time, the condition is critical.
+    env.until_readyz("full", 503).await;
+    assert_eq!(env.get("/readyz").await.unwrap().status, 200);
+    let admin = env.admin();
     wait_for("why is told", TIMEOUT, async || {
         let condition = &admin.get("/conditions").await["items"][0];
         condition["cause"]
@@ -106,14 +93,14 @@ async fn i12_idle_held_and_blocked_differ_in_every_view() {
             .then_some(())
     })
     .await;
-    let status = asked(&judged.installation, "status DATA").await;
+    let status = json_of(&env.installation, "status DATA").await;
     assert_eq!(status["bindings"][0]["queue"]["entries"], 2, "{status}");
     quota.give();
-    until_drained(&judged.bridge, 2).await;
-    until_seen(&judged, "idle again", state(1, 0, 0, 0, &[])).await;
+    env.drained(2).await;
+    until_seen(&env, "idle again", state(1, 0, 0, 0, &[])).await;
     // The journal may record deliveries a little later.
     wait_for("nothing waits in the folder", TIMEOUT, async || {
-        let status = asked(&judged.installation, "status DATA").await;
+        let status = json_of(&env.installation, "status DATA").await;
         status["bindings"]
             .as_array()
             .unwrap()
@@ -121,27 +108,40 @@ async fn i12_idle_held_and_blocked_differ_in_every_view() {
             .then_some(())
     })
     .await;
-    assert_eq!(judged.destination.connections(), 2, "one for each outage");
+    assert_eq!(env.destination.connections(), 2, "one for each outage");
 }
 
 #[tokio::test]
 async fn i12_deferred_messages_and_dead_letters_do_not_block_the_queue() {
     let grant = Grant::default();
     let behaviour = grant.withholding(0x87, |message| message.topic == "denied");
-    let mut judged = Judged::start(behaviour, |config| config).await;
-    judged.publish_to_the_queue(&["denied", "a"]).await;
-    judged.line.accept().await;
+    let mut env = Fixture::scripted(behaviour, |config| config).await;
+    env.publish_to_the_queue(&["denied", "a"]).await;
+    env.uplink_mut().accept().await;
     let deferred = "all/out retries messages that destination cloud has refused";
-    until_seen(&judged, "deferred", state(1, 0, 1, 0, &[deferred])).await;
-    judged.publish(&["denied", "b"]).await;
-    until(&judged.bridge, "one is given up", |ledger| {
+    until_seen(&env, "deferred", state(1, 0, 1, 0, &[deferred])).await;
+    env.publish(messages(&["denied", "b"])).await;
+    env.until("one is given up", |ledger| {
         (ledger.received, ledger.dead_letters) == (4, 1)
     })
     .await;
     until_seen(
-        &judged,
+        &env,
         "given up",
         state(1, 0, 1, 0, &[deferred, "all/out has dead letters"]),
     )
     .await;
+}
+
+#[tokio::test]
+async fn i12_a_queue_is_blocked_only_while_its_destination_is_away() {
+    let mut env = Fixture::start(|config| config).await;
+    let blocked = "bridge_queue_blocked";
+    env.destination.stop().await;
+    assert_eq!(env.metric(blocked, &[]).await, Some(0), "an empty queue");
+    env.publish(messages(&["a"])).await;
+    env.until_metric(blocked, &[], 1).await;
+    env.destination.restart().await;
+    env.drained(1).await;
+    env.until_metric(blocked, &[], 0).await;
 }

@@ -5,21 +5,17 @@ use std::fs;
 use bridge_testkit::systems::HttpApp;
 use bridge_testkit::{
     Installation, Mosquitto, Proxy, RawClient, RawProperty, RawPublish, numbered, wait_for,
-    wait_until,
 };
 use serde_json::Value;
 
-use crate::archive::{assert_says, command, output};
-use crate::fixture::{BRIDGE, TIMEOUT, publish, until, values_below};
+use crate::fixture::{
+    BridgeBuilder, TIMEOUT, assert_says, eventually, publish, run, stdout_of, values_below,
+};
 
 /// The route `all` goes from `plant` to `cloud`. `rest` has the routes of events.
-fn installation(plant: &Mosquitto, cloud: &Mosquitto, sessions: &str, rest: &str) -> Installation {
-    Installation::with(|monitor| {
-        format!(
-            "bridge: {{ id: test }}
-data_dir: data
-monitor: {{ listen: '127.0.0.1:{monitor}' }}
-sessions:
+fn with_events(plant: &Mosquitto, cloud: &Mosquitto, sessions: &str, rest: &str) -> BridgeBuilder {
+    BridgeBuilder::from_yaml(&format!(
+        "sessions:
   plant: {{ url: '{}', client_id: bridge }}
   cloud: {{ url: '{}', client_id: bridge, reconnect: {{ min: 20ms, max: 200ms }} }}
   events: {{ url: 'bridge://events', announce_after: 0s }}
@@ -30,10 +26,9 @@ routes:
     bindings: {{ out: {{ session: cloud, deferred: {{ window: 1s, retry_interval: 1s }} }} }}
   {rest}
 ",
-            plant.url(),
-            cloud.url()
-        )
-    })
+        plant.url(),
+        cloud.url()
+    ))
 }
 
 /// A route from these events to the session `to`.
@@ -56,8 +51,8 @@ async fn a_program_at_the_local_broker_sees_1_0_1_for_the_uplink_and_0_when_the_
         "local: {{ url: '{}', client_id: state, will: {{ topic: sessions/cloud }} }}",
         plant.url()
     );
-    let installation = installation(&plant, &cloud, &local, &route("sessions/cloud", "local"));
-    let mut bridge = installation.bridge(BRIDGE).start().await;
+    let builder = with_events(&plant, &cloud, &local, &route("sessions/cloud", "local"));
+    let mut bridge = builder.start().await;
     let is = async |state: &str| {
         wait_for(state, TIMEOUT, async || {
             (values_below(plant.port(), "sessions/").await == [format!("cloud={state}")])
@@ -74,8 +69,7 @@ async fn a_program_at_the_local_broker_sees_1_0_1_for_the_uplink_and_0_when_the_
     is("0").await;
     bridge.relaunch();
     is("1").await;
-    bridge.sigterm();
-    bridge.wait().await;
+    bridge.stop().await;
     is("0").await;
 }
 
@@ -83,12 +77,8 @@ async fn a_program_at_the_local_broker_sees_1_0_1_for_the_uplink_and_0_when_the_
 async fn a_condition_is_one_event_when_it_begins_and_one_when_it_ends() {
     let (plant, mut cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
     let mut told = reader(&plant, "conditions/#").await;
-    let installation = installation(&plant, &cloud, "", &route("conditions/critical/+", "plant"));
-    let _bridge = installation
-        .bridge(BRIDGE)
-        .ready_path("/readyz?level=full")
-        .start()
-        .await;
+    let builder = with_events(&plant, &cloud, "", &route("conditions/critical/+", "plant"));
+    let _bridge = builder.ready_at("full").start().await;
     let mut next = async |state: &str| {
         let event = told.recv(TIMEOUT).await.unwrap();
         let payload: Value = serde_json::from_str(event.text()).unwrap();
@@ -131,16 +121,16 @@ async fn until_recorded(installation: &Installation, is_recorded: bool) {
 async fn a_condition_ends_although_its_repair_includes_a_restart() {
     let (plant, mut cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
     let mut told = reader(&plant, "conditions/#").await;
-    let installation = installation(&plant, &cloud, "", &route("conditions/critical/+", "plant"));
-    let mut bridge = installation.bridge(BRIDGE).start().await;
+    let builder = with_events(&plant, &cloud, "", &route("conditions/critical/+", "plant"));
+    let mut bridge = builder.start().await;
     cloud.stop().await;
     assert_eq!(next_condition(&mut told).await, "began destination_down");
-    until_recorded(&installation, true).await;
+    until_recorded(&bridge.installation, true).await;
     bridge.kill().await;
     cloud.restart().await;
     bridge.relaunch();
     while next_condition(&mut told).await != "ended destination_down" {}
-    until_recorded(&installation, false).await;
+    until_recorded(&bridge.installation, false).await;
 }
 
 #[tokio::test]
@@ -153,7 +143,7 @@ async fn a_condition_ends_although_the_replica_that_announced_it_is_gone() {
     );
     let replica = |name: &str| {
         let own = format!("own: {{ url: '{}', client_id: {name} }}", plant.url());
-        let place = installation(
+        let place = with_events(
             &plant,
             &cloud,
             &own,
@@ -163,7 +153,7 @@ async fn a_condition_ends_although_the_replica_that_announced_it_is_gone() {
             "lease: {{ store: file, path: '{}/lease' }}",
             shared.path().display()
         );
-        place.edit(|text| {
+        place.installation.edit(|text| {
             let text = text.replace(
                 "client_id: bridge",
                 "client_id: bridge, session_mode: exclusive",
@@ -173,9 +163,9 @@ async fn a_condition_ends_although_the_replica_that_announced_it_is_gone() {
         place
     };
     let (first, second) = (replica("first"), replica("second"));
-    let active = first.bridge(BRIDGE).ready_path("/readyz?level=full");
+    let active = first.ready_at("full");
     let mut active = active.start().await;
-    let _standby = second.bridge(BRIDGE).start().await;
+    let _standby = second.start().await;
     cloud.stop().await;
     assert_eq!(next_condition(&mut told).await, "began destination_down");
     let is_shared = || {
@@ -183,7 +173,7 @@ async fn a_condition_ends_although_the_replica_that_announced_it_is_gone() {
         let found = grep.args(["-rq", "destination_down"]).arg(shared.path());
         found.status().unwrap().success()
     };
-    wait_until("the record is beside the lease", TIMEOUT, is_shared).await;
+    eventually("the record is beside the lease", is_shared).await;
     active.kill().await;
     cloud.restart().await;
     assert_eq!(next_condition(&mut told).await, "ended destination_down");
@@ -199,13 +189,13 @@ async fn after_an_outage_the_first_status_is_the_present_one() {
     );
     let routes = "tell: { from: { session: events, topics: [status] }, bindings: { near: { session: plant }, far: { session: cloud } } }
   hot: { from: { session: plant, topics: [hot] }, steps: [alarm: { raise: '. > 80', key: '[0] | implode' }], bindings: { out: { session: plant, topic: alarms } } }";
-    let installation = installation(&plant, &cloud, "", routes);
-    installation.edit(|text| {
+    let builder = with_events(&plant, &cloud, "", routes);
+    builder.installation.edit(|text| {
         let text = text.replace("announce_after: 0s", "status_interval: 1s");
         text.replace(&cloud.url(), &line.url())
     });
     line.refuse().await;
-    let _bridge = installation.bridge(BRIDGE).start().await;
+    let _bridge = builder.start().await;
     let next = async |reader: &mut RawClient| -> Value {
         serde_json::from_str(reader.recv(TIMEOUT).await.unwrap().text()).unwrap()
     };
@@ -243,8 +233,8 @@ async fn i19_a_dead_letter_is_copied_to_a_topic_and_stays_in_the_store() {
     let cloud = Mosquitto::builder().acl("topic read #\n").start().await;
     let plant = Mosquitto::start().await;
     let mut told = reader(&plant, "dead-letters/#").await;
-    let installation = installation(&plant, &cloud, "", &route("dead-letters/#", "plant"));
-    let bridge = installation.bridge(BRIDGE).start().await;
+    let builder = with_events(&plant, &cloud, "", &route("dead-letters/#", "plant"));
+    let bridge = builder.start().await;
     publish(plant.port(), [RawPublish::new("t/1", "21.5")]).await;
 
     let copy = told.recv(TIMEOUT).await.unwrap();
@@ -254,7 +244,7 @@ async fn i19_a_dead_letter_is_copied_to_a_topic_and_stays_in_the_store() {
     );
     let reason = RawProperty::user("bridge-reason", "not_authorized");
     assert!(copy.properties.contains(&reason), "{copy:?}");
-    until(&bridge, "it stays", |it| it.dead_letters == 1).await;
+    bridge.until("it stays", |it| it.dead_letters == 1).await;
 }
 
 #[tokio::test]
@@ -265,21 +255,16 @@ async fn events_that_are_refused_cause_no_further_events() {
         .await;
     let plant = Mosquitto::start().await;
     let refused = route("#", "cloud, deferred: { window: 1s, retry_interval: 1s }");
-    let installation = installation(
+    let builder = with_events(
         &plant,
         &cloud,
         "",
         &refused.replace("'#'", "'dead-letters/#', 'conditions/#'"),
     );
-    let bridge = installation.bridge(BRIDGE).start().await;
+    let bridge = builder.start().await;
     publish(plant.port(), [RawPublish::new("t/1", "21.5")]).await;
     let topics = async || {
-        let listed = command(
-            &installation,
-            &["dead-letters", "list", "--route", "tell", "--json"],
-        )
-        .await
-        .json();
+        let listed = bridge.json("dead-letters list --route tell").await;
         let letters = listed["dead_letters"].as_array().unwrap().iter();
         letters
             .map(|it| it["topic"].as_str().unwrap().to_owned())
@@ -300,30 +285,29 @@ async fn events_that_are_refused_cause_no_further_events() {
     assert!(!topics.iter().any(|it| it.contains("tell")), "{topics:?}");
     let notices = topics.iter().filter(|it| it.ends_with("/dead_letters"));
     assert_eq!(notices.count(), 1, "{topics:?}");
-    until(&bridge, "the others are as before", |it| {
-        it.dead_letters == 2
-    })
-    .await;
+    bridge
+        .until("the others are as before", |it| it.dead_letters == 2)
+        .await;
 }
 
+#[cfg(feature = "http")]
 #[tokio::test]
 async fn the_notice_of_a_full_disk_does_not_need_the_disk() {
     let (plant, mut cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
     let chat = HttpApp::start().await;
     let session = format!("chat: {{ url: 'http://127.0.0.1:{}' }}", chat.port());
-    let installation = installation(
+    let builder = with_events(
         &plant,
         &cloud,
         &session,
         &route("conditions/critical/+", "chat"),
     );
-    let _volume = installation.mount_volume(32).await;
-    let _bridge = installation
-        .bridge(BRIDGE)
-        .ready_path("/readyz?level=full")
-        .start()
-        .await;
-    fs::write(installation.data_dir().join("other"), vec![0; 32 << 20]).unwrap_err();
+    let bridge = builder.on_volume(32).ready_at("full").start().await;
+    fs::write(
+        bridge.installation.data_dir().join("other"),
+        vec![0; 32 << 20],
+    )
+    .unwrap_err();
     cloud.stop().await;
     publish(
         plant.port(),
@@ -336,15 +320,16 @@ async fn the_notice_of_a_full_disk_does_not_need_the_disk() {
             .iter()
             .any(|(_, body)| body.contains("\"disk_full\""))
     };
-    wait_until("the chat has the notice", TIMEOUT, is_told).await;
+    eventually("the chat has the notice", is_told).await;
 }
 
 #[tokio::test]
 async fn check_refuses_a_route_that_would_carry_the_copy_of_a_dead_letter_on() {
     let (plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
-    let installation = installation(&plant, &cloud, "", &route("dead-letters/#", "plant"));
-    output(&installation, "check --connect").await;
-    installation.edit(|text| text.replace("t/#", "#"));
-    let said = command(&installation, &["check"]).await;
+    let builder = with_events(&plant, &cloud, "", &route("dead-letters/#", "plant"));
+    stdout_of(&builder.installation, "check --connect FILE").await;
+    builder.installation.edit(|text| text.replace("t/#", "#"));
+    let file = builder.installation.config_path();
+    let said = run(&["check", file.to_str().unwrap()], &[], b"").await;
     assert_says(&said.all(), &["exit 1", "dead letter"]);
 }

@@ -1,23 +1,15 @@
 //! `mqtt-bridge health`, the health check for containers.
 
-use std::process::Output;
-
 use bridge_testkit::{Installation, Mosquitto, TestConfig, wait_for};
 
-use crate::fixture::{BRIDGE, TIMEOUT};
+use crate::fixture::{BRIDGE, CommandOutput, TIMEOUT, assert_says, run};
 
-/// Runs `mqtt-bridge health` with these arguments and an empty environment.
-async fn health(args: &[&str]) -> Output {
-    let mut program = std::process::Command::new(BRIDGE);
-    program.arg("health").args(args).env_clear();
-    // Do not block this thread: the brokers of the test run on it, and the bridge may need them.
-    let output = tokio::task::spawn_blocking(move || program.output());
-    output.await.unwrap().unwrap()
+async fn health(args: &[&str]) -> CommandOutput {
+    run(&[&["health"], args].concat(), &[], b"").await
 }
 
-fn said(output: &Output) -> String {
-    let text = [output.stdout.as_slice(), &output.stderr].concat();
-    String::from_utf8(text).unwrap()
+fn said(output: &CommandOutput) -> String {
+    format!("{}{}", output.out, output.err)
 }
 
 /// An installation whose file says that the monitor listens on every address.
@@ -40,12 +32,8 @@ async fn a_health_check_says_whether_the_bridge_is_ready_and_why_not() {
     let file = file.to_str().unwrap();
 
     let before = health(&["--config", file]).await;
-    assert_eq!(before.status.code(), Some(1));
-    assert!(
-        said(&before).contains("cannot connect to 127.0.0.1"),
-        "{}",
-        said(&before)
-    );
+    assert_eq!(before.code, 1);
+    assert_says(&said(&before), &["cannot connect to 127.0.0.1"]);
     assert_eq!(
         said(&before).matches("os error").count(),
         1,
@@ -61,7 +49,7 @@ async fn a_health_check_says_whether_the_bridge_is_ready_and_why_not() {
         &["--url", &url, "--timeout", "9s"],
     ] {
         let ready = health(args).await;
-        assert_eq!(ready.status.code(), Some(0), "{args:?}: {}", said(&ready));
+        assert_eq!(ready.code, 0, "{args:?}: {}", said(&ready));
         assert!(said(&ready).starts_with("ready\n"), "{}", said(&ready));
     }
 
@@ -69,28 +57,24 @@ async fn a_health_check_says_whether_the_bridge_is_ready_and_why_not() {
     wait_for("the check fails without the source", TIMEOUT, async || {
         let unready = health(&["--config", file]).await;
         let expected = "not ready\ncritical: source plant is not connected: ";
-        (said(&unready).starts_with(expected) && unready.status.code() == Some(1)).then_some(())
+        (said(&unready).starts_with(expected) && unready.code == 1).then_some(())
     })
     .await;
     let live = health(&["--config", file, "--level", "live"]).await;
-    assert_eq!(live.status.code(), Some(0), "{}", said(&live));
+    assert_eq!(live.code, 0, "{}", said(&live));
 
     // An error in the configuration file does not make a running bridge unready.
     let text = std::fs::read_to_string(file).unwrap();
     std::fs::write(file, format!("{text}nonsense: true\n")).unwrap();
     let still = health(&["--config", file, "--level", "live"]).await;
-    assert_eq!(still.status.code(), Some(0), "{}", said(&still));
+    assert_eq!(still.code, 0, "{}", said(&still));
 
     // A halted bridge does not answer.
     bridge.pause();
     let late = health(&["--config", file, "--level", "live", "--timeout", "300ms"]).await;
     bridge.resume();
-    assert_eq!(late.status.code(), Some(1));
-    assert!(
-        said(&late).contains("no complete answer within 300ms"),
-        "{}",
-        said(&late)
-    );
+    assert_eq!(late.code, 1);
+    assert_says(&said(&late), &["no complete answer within 300ms"]);
     bridge.kill().await;
 }
 
@@ -116,7 +100,7 @@ async fn a_health_check_that_cannot_ask_says_what_is_missing() {
             std::fs::write(file, text).unwrap();
         }
         let answer = health(&["--config", file]).await;
-        assert_eq!(answer.status.code(), Some(1), "{}", said(&answer));
+        assert_eq!(answer.code, 1, "{}", said(&answer));
         assert!(said(&answer).contains(why), "{why}: {}", said(&answer));
         assert!(!said(&answer).contains("hunter2"), "{}", said(&answer));
     }
@@ -131,16 +115,8 @@ async fn a_health_check_that_cannot_ask_says_what_is_missing() {
     });
     let answer = health(&["--url", &url]).await;
     answering.join().unwrap();
-    assert_eq!(answer.status.code(), Some(1), "{}", said(&answer));
-    assert!(
-        said(&answer).contains("is not the monitor of a bridge"),
-        "{}",
-        said(&answer)
-    );
+    assert_eq!(answer.code, 1, "{}", said(&answer));
+    assert_says(&said(&answer), &["is not the monitor of a bridge"]);
     let wrong = health(&["--url", "https://127.0.0.1:9090"]).await;
-    assert!(
-        said(&wrong).contains("http://127.0.0.1:9090"),
-        "{}",
-        said(&wrong)
-    );
+    assert_says(&said(&wrong), &["http://127.0.0.1:9090"]);
 }

@@ -5,11 +5,11 @@ use std::fs;
 use std::time::Instant;
 
 use bridge_testkit::{
-    Behaviour, BridgeProcess, CertificateAuthority, Installation, Mosquitto, PortLease,
-    PublishReply, RawProperty, RawPublish, ScriptedBroker, TestConfig, wait_for, wait_until,
+    Behaviour, BridgeProcess, CertificateAuthority, Mosquitto, PortLease, PublishReply,
+    RawProperty, RawPublish, ScriptedBroker, TestConfig, wait_for,
 };
 
-use crate::fixture::{BRIDGE, Line, TIMEOUT, publish, until_live};
+use crate::fixture::{Bridge, BridgeBuilder, Fixture, TIMEOUT, eventually, publish};
 
 const LEVELS: [&str; 5] = ["live", "started", "connected", "subscribed", "full"];
 
@@ -44,11 +44,9 @@ async fn readiness_follows_the_sessions_up_and_down() {
     let mut source = Mosquitto::start().await;
     let mut destination = Mosquitto::start().await;
     let config = TestConfig::between(source.url(), destination.url());
-    let installation = Installation::new(&config);
     source.stop().await;
     destination.stop().await;
-    let process = installation.bridge(BRIDGE).ready_path("/readyz?level=live");
-    let bridge = process.start().await;
+    let bridge = Bridge::builder(&config).ready_at("live").start().await;
     until_ready_up_to(&bridge, "started").await;
     source.restart().await;
     until_ready_up_to(&bridge, "subscribed").await;
@@ -70,11 +68,7 @@ async fn a_refused_subscription_keeps_readiness_down() {
     let source = ScriptedBroker::behaving(refusing).await;
     let destination = ScriptedBroker::accepting().await;
     let config = TestConfig::between(source.url(), destination.url());
-    let installation = Installation::new(&config);
-    let process = installation
-        .bridge(BRIDGE)
-        .ready_path("/readyz?level=connected");
-    let bridge = process.start().await;
+    let bridge = Bridge::builder(&config).ready_at("connected").start().await;
     until_ready_up_to(&bridge, "connected").await;
     assert_eq!(source.connections(), 1);
 }
@@ -101,12 +95,8 @@ async fn exposed_by_a_bridge() -> BTreeSet<String> {
     });
     let fine = ScriptedBroker::behaving(refusing).await;
     let nobody = PortLease::take();
-    let installation = Installation::with(|port| {
-        format!(
-            "bridge: {{ id: test }}\n\
-             data_dir: data\n\
-             monitor: {{ listen: \"127.0.0.1:{port}\" }}\n\
-             sessions:\n\
+    let builder = BridgeBuilder::from_yaml(&format!(
+        "sessions:\n\
              \x20 plant:\n\
              \x20   url: \"mqtts://127.0.0.1:{}\"\n\
              \x20   tls: {{ ca_file: {}, certificate_file: {}, key_file: {} }}\n\
@@ -123,15 +113,14 @@ async fn exposed_by_a_bridge() -> BTreeSet<String> {
              \x20   bindings:\n\
              \x20     fine: {{ session: fine, steps: [dedupe: {{}}] }}\n\
              \x20     away: {{ session: away, queue: {{ max_entries: 1, on_full: drop_newest }} }}\n",
-            source.mutual_tls_port(),
-            authority.certificate().display(),
-            client.certificate.display(),
-            client.key.display(),
-            fine.url(),
-            nobody.port(),
-        )
-    });
-    let bridge = installation.bridge(BRIDGE).start().await;
+        source.mutual_tls_port(),
+        authority.certificate().display(),
+        client.certificate.display(),
+        client.key.display(),
+        fine.url(),
+        nobody.port(),
+    ));
+    let bridge = builder.start().await;
     let accepted = RawPublish::new("accepted", "x").with(RawProperty::MessageExpiry(60));
     publish(source.port(), [accepted, RawPublish::new("refused", "x")]).await;
     wait_for("one is refused and one is dropped", TIMEOUT, async || {
@@ -178,32 +167,29 @@ async fn the_book_names_every_metric_and_every_metric_it_names_exists() {
 
 #[tokio::test]
 async fn delivered_messages_count_with_their_time_in_the_bridge_also_after_a_restart() {
-    let mut line = Line::start(|config| config).await;
-    until_live(&line.bridge, "all/out", 1).await;
+    let mut env = Fixture::start(|config| config).await;
+    env.until_live("all/out", 1).await;
     let began = Instant::now();
-    line.destination.stop().await;
-    line.publish(["a", "b", "c"].map(|topic| RawPublish::new(topic, "x")))
+    env.destination.stop().await;
+    env.publish(["a", "b", "c"].map(|topic| RawPublish::new(topic, "x")))
         .await;
-    line.queued(3).await;
+    env.queued(3).await;
     let queued = Instant::now();
-    let metrics = line.bridge.metrics().await;
+    let metrics = env.metrics().await;
     let syncs = ["count", "sum"].map(|of| {
         let name = format!("bridge_journal_sync_duration_seconds_{of}");
         metrics.sum(&name, &[]).unwrap()
     });
     assert!(syncs[0] >= 1.0 && syncs[1] > 0.0, "{syncs:?}");
-    line.bridge.sigterm();
-    assert!(line.bridge.wait().await.success());
-    line.bridge.relaunch();
-    line.bridge.ready().await;
+    env.bridge.restart().await;
     let least = queued.elapsed().as_secs_f64();
-    line.destination.restart().await;
-    line.drained(0).await;
+    env.destination.restart().await;
+    env.drained(0).await;
     let most = began.elapsed().as_secs_f64();
-    until_live(&line.bridge, "all/out", 2).await;
-    line.publish([RawPublish::new("d", "x")]).await;
-    line.drained(1).await;
-    let metrics = line.bridge.metrics().await;
+    env.until_live("all/out", 2).await;
+    env.publish([RawPublish::new("d", "x")]).await;
+    env.drained(1).await;
+    let metrics = env.metrics().await;
     let count = |name: &str| metrics.whole(&format!("bridge_{name}_seconds_count"), &[]);
     assert_eq!(count("delivery_duration"), Some(4));
     assert_eq!(count("queue_wait"), Some(3));
@@ -231,14 +217,12 @@ async fn one_thread_carries_messages_unless_told_otherwise_and_another_one_answe
     let destination = ScriptedBroker::accepting().await;
     let start = async |more: Option<&str>| {
         let config = TestConfig::between(source.url(), destination.url());
-        let installation = Installation::new(&more.into_iter().fold(config, TestConfig::top));
-        let bridge = installation.bridge(BRIDGE).start().await;
-        (installation, bridge)
+        Bridge::start(&more.into_iter().fold(config, TestConfig::top)).await
     };
-    let (_one, one) = start(None).await;
-    let (_three, three) = start(Some("threads: 3")).await;
+    let one = start(None).await;
+    let three = start(Some("threads: 3")).await;
     // The threads that open files at the start end after a short time.
-    wait_until("one thread, and three", TIMEOUT, || {
+    eventually("one thread, and three", || {
         (threads(&one, "messages"), threads(&three, "messages")) == (1, 3)
     })
     .await;

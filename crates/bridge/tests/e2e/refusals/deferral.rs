@@ -1,10 +1,11 @@
 //! Restarts, kills and outages while messages are deferred.
 
-use bridge_testkit::{RawPublish, TestConfig, wait_until};
+use bridge_testkit::{RawPublish, TestConfig};
 use serde_json::Value;
 
-use crate::fixture::scripted::{Grant, Judged, refusing};
-use crate::fixture::{TIMEOUT, asked, ledger, publish, until, until_drained};
+use crate::fixture::{
+    Fixture, Grant, ScriptedFixture, eventually, json_of, refusing, until_acknowledged,
+};
 
 fn deferring(config: TestConfig, window: &str) -> TestConfig {
     config.binding(format!(
@@ -13,77 +14,68 @@ fn deferring(config: TestConfig, window: &str) -> TestConfig {
 }
 
 /// The answer of `mqtt-bridge status` for the only binding.
-async fn binding(judged: &Judged) -> Value {
-    asked(&judged.installation, "status DATA").await["bindings"][0].clone()
+async fn binding(env: &ScriptedFixture) -> Value {
+    json_of(&env.installation, "status DATA").await["bindings"][0].clone()
 }
 
 fn entries(binding: &Value) -> [u64; 3] {
     ["queue", "deferred", "dead_letters"].map(|view| binding[view]["entries"].as_u64().unwrap())
 }
 
-fn offers_of(judged: &Judged, topic: &str) -> usize {
-    judged.arrived().iter().filter(|t| *t == topic).count()
+fn offers_of(env: &ScriptedFixture, topic: &str) -> usize {
+    env.arrived().iter().filter(|t| *t == topic).count()
 }
 
 /// Waits until a message to `denied` is sent once more.
-async fn offered_once_more(judged: &Judged) {
-    let so_far = offers_of(judged, "denied");
-    wait_until("it is offered again", TIMEOUT, || {
-        offers_of(judged, "denied") > so_far
-    })
-    .await;
+async fn offered_once_more(env: &ScriptedFixture) {
+    let so_far = offers_of(env, "denied");
+    eventually("it is offered again", || offers_of(env, "denied") > so_far).await;
 }
 
 #[tokio::test]
 async fn i10_a_window_goes_on_from_its_stored_instant_through_restart_kill_and_outage() {
-    let mut judged =
-        Judged::start(refusing("denied", 0x87), |config| deferring(config, "10m")).await;
-    judged
-        .publish_to_the_queue(&["denied", "a", "denied", "b"])
+    let mut env =
+        Fixture::scripted(refusing("denied", 0x87), |config| deferring(config, "10m")).await;
+    env.publish_to_the_queue(&["denied", "a", "denied", "b"])
         .await;
-    judged.line.accept().await;
-    until(&judged.bridge, "the others pass", |ledger| {
+    env.uplink_mut().accept().await;
+    env.until("the others pass", |ledger| {
         (ledger.queued, ledger.deferred, ledger.delivered) == (0, 2, 2)
     })
     .await;
-    let first = binding(&judged).await["deferred"]["first_refusal"].clone();
+    let first = binding(&env).await["deferred"]["first_refusal"].clone();
     assert!(first.is_string(), "{first}");
 
     for killed in [false, true] {
         if killed {
-            judged.bridge.kill().await;
+            env.bridge.kill().await;
         } else {
-            judged.bridge.sigterm();
-            assert!(judged.bridge.wait().await.success());
+            env.bridge.stop().await;
         }
-        let waits = binding(&judged).await;
+        let waits = binding(&env).await;
         assert_eq!(entries(&waits), [0, 2, 0], "each is in one place: {waits}");
         assert_eq!(waits["deferred"]["first_refusal"], first, "{waits}");
-        judged.bridge.relaunch();
-        judged.bridge.ready().await;
-        offered_once_more(&judged).await;
-        let waits = until(&judged.bridge, "it stays", |ledger| ledger.deferred == 2).await;
+        env.bridge.start_again().await;
+        offered_once_more(&env).await;
+        let waits = env.until("it stays", |ledger| ledger.deferred == 2).await;
         assert_eq!(waits.carried_over, 2, "{waits}");
     }
-    judged.lose_the_line().await;
-    judged.line.accept().await;
-    offered_once_more(&judged).await;
-    judged.bridge.sigterm();
-    assert!(judged.bridge.wait().await.success());
-    let waits = binding(&judged).await;
+    env.cut_uplink().await;
+    env.uplink_mut().accept().await;
+    offered_once_more(&env).await;
+    env.bridge.stop().await;
+    let waits = binding(&env).await;
     assert_eq!(waits["deferred"]["first_refusal"], first, "{waits}");
 
     // Make the window so short that it has already ended. Then the next refusal makes dead letters.
-    let shorter = TestConfig::between(judged.source.url(), judged.line.url());
-    judged.installation.reconfigure(&deferring(shorter, "1s"));
-    judged.bridge.relaunch();
-    judged.bridge.ready().await;
-    let ledger = until(&judged.bridge, "they are given up", |ledger| {
-        ledger.dead_letters == 2
-    })
-    .await;
+    let shorter = TestConfig::between(env.source.url(), env.uplink().url());
+    env.installation.reconfigure(&deferring(shorter, "1s"));
+    env.bridge.start_again().await;
+    let ledger = env
+        .until("they are given up", |ledger| ledger.dead_letters == 2)
+        .await;
     assert_eq!((ledger.queued, ledger.deferred), (0, 0), "{ledger}");
-    let letters = asked(&judged.installation, "dead-letters list DATA").await;
+    let letters = json_of(&env.installation, "dead-letters list DATA").await;
     let oldest = &letters["dead_letters"].as_array().unwrap()[1];
     assert_eq!(oldest["first_refusal"], first, "{letters}");
     assert!(oldest["last_refusal"].as_str() > first.as_str());
@@ -97,7 +89,7 @@ async fn i09_kills_in_the_middle_of_deferral_leave_every_message_in_one_place() 
     const DENIED: u64 = MESSAGES * ROUNDS / 3;
     let grant = Grant::default();
     let behaviour = grant.withholding(0x87, |message| message.topic.starts_with("denied/"));
-    let mut judged = Judged::start(behaviour, |config| deferring(config, "10m")).await;
+    let mut env = Fixture::scripted(behaviour, |config| deferring(config, "10m")).await;
     let message = |number: u64| {
         let kind = if number.is_multiple_of(3) {
             "denied"
@@ -107,50 +99,43 @@ async fn i09_kills_in_the_middle_of_deferral_leave_every_message_in_one_place() 
         RawPublish::new(format!("{kind}/{}", number % 12), number.to_string())
     };
     for round in 0..ROUNDS {
-        judged.lose_the_line().await;
+        env.cut_uplink().await;
         let numbers = MESSAGES * round..MESSAGES * (round + 1);
-        publish(judged.source.port(), numbers.map(message)).await;
-        until(&judged.bridge, "they are queued", |ledger| {
-            ledger.received == MESSAGES
-        })
-        .await;
+        env.publish(numbers.map(message)).await;
+        env.until("they are queued", |ledger| ledger.received == MESSAGES)
+            .await;
         // Wait for the acknowledgements too: after a kill, the source sends the other messages
         // again.
         let heard = MESSAGES * (round + 1);
-        wait_until("the source knows", TIMEOUT, || {
-            let log = judged.source.log();
-            log.matches("Received PUBACK from bridge-plant ").count() as u64 >= heard
-        })
-        .await;
-        let deferred = judged.destination.publish_count();
-        judged.line.accept().await;
+        until_acknowledged(&env.source, "bridge-plant", heard.try_into().unwrap()).await;
+        let deferred = env.destination.publish_count();
+        env.uplink_mut().accept().await;
         // Kill the bridge when some messages are deferred, but not all.
-        wait_until("it is under way", TIMEOUT, || {
-            judged.destination.publish_count() > deferred + 40
+        eventually("it is under way", || {
+            env.destination.publish_count() > deferred + 40
         })
         .await;
-        judged.bridge.kill().await;
-        let verified = asked(&judged.installation, "journal verify DATA").await;
+        env.bridge.kill().await;
+        let verified = json_of(&env.installation, "journal verify DATA").await;
         assert_eq!(verified["whole"], true, "{verified}");
-        let waits = binding(&judged).await;
+        let waits = binding(&env).await;
         let [queued, deferred, dead] = entries(&waits);
         let all = MESSAGES * (round + 1);
         assert!(queued + deferred <= all, "none is in two places: {waits}");
         assert!(deferred > 0 || queued > 0, "{waits}");
         assert_eq!(dead, 0, "{waits}");
-        judged.bridge.relaunch();
-        judged.bridge.ready().await;
-        let carried = ledger(&judged.bridge).await.carried_over.cast_unsigned();
+        env.bridge.start_again().await;
+        let carried = env.ledger().await.carried_over.cast_unsigned();
         assert_eq!(carried, queued + deferred, "{waits}");
     }
     grant.give();
-    let after = until_drained(&judged.bridge, 0).await;
+    let after = env.drained(0).await;
     assert_eq!(
         after.delivered,
         after.carried_over.cast_unsigned(),
         "{after}"
     );
-    let arrived = judged.destination.publishes();
+    let arrived = env.destination.publishes();
     let mut numbers: Vec<u64> = arrived
         .iter()
         .map(|received| received.publish.text().parse().unwrap())

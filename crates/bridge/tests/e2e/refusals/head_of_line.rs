@@ -1,10 +1,8 @@
 //! The first message of a queue is refused, and thousands of messages wait behind it.
 
-use bridge_testkit::{
-    Installation, MessageCollector, Mosquitto, Proxy, RawPublish, TestConfig, numbered,
-};
+use bridge_testkit::{MessageCollector, Mosquitto, Proxy, RawPublish, TestConfig, numbered};
 
-use crate::fixture::{BRIDGE, TIMEOUT, asked, publish, until, until_queued};
+use crate::fixture::{Bridge, TIMEOUT, json_of, publish};
 
 /// The number of waiting messages in the real incident that this test repeats.
 const BEHIND: u64 = 8_404;
@@ -25,16 +23,14 @@ async fn i02_behind_what_an_acl_denies_8404_messages_arrive_in_the_same_pass() {
     let mut line = Proxy::start(destination.port()).await;
     line.refuse().await;
     let config = TestConfig::between(source.url(), line.url());
-    let installation = Installation::new(&config);
-    let bridge = installation.bridge(BRIDGE).start().await;
+    let bridge = Bridge::start(&config).await;
     publish(source.port(), behind_a_refused_one()).await;
-    until_queued(&bridge, BEHIND + 1).await;
+    bridge.queued(BEHIND + 1).await;
 
     line.accept().await;
-    let ledger = until(&bridge, "what is behind it arrives", |ledger| {
-        ledger.queued == 0
-    })
-    .await;
+    let ledger = bridge
+        .until("what is behind it arrives", |ledger| ledger.queued == 0)
+        .await;
     assert_eq!((ledger.delivered, ledger.deferred), (BEHIND, 1), "{ledger}");
     assert_eq!(ledger.dead_letters, 0, "{ledger}");
     collector.until(BEHIND, TIMEOUT).await;
@@ -46,7 +42,7 @@ async fn i02_behind_what_an_acl_denies_8404_messages_arrive_in_the_same_pass() {
     let log = destination.log();
     assert_eq!(log.matches(" as bridge-cloud ").count(), 1);
     assert_eq!(log.matches("Denied PUBLISH from bridge-cloud ").count(), 1);
-    let status = asked(&installation, "status DATA").await;
+    let status = json_of(&bridge.installation, "status DATA").await;
     assert_eq!(status["bindings"][0]["deferred"]["entries"], 1, "{status}");
     let metrics = bridge.metrics().await;
     assert_eq!(metrics.whole("bridge_queue_blocked", &[]), Some(0));

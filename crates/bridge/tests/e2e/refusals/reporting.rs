@@ -1,14 +1,15 @@
 //! What the commands and the log report about refused messages.
 
 use bridge_testkit::{
-    Behaviour, BindingLedger, Mosquitto, PublishReply, RawAck, RawAckKind, RawPacket, RawProperty,
-    RawPublish, ReceivedPublish, ScriptedBroker, TestConfig,
+    Behaviour, Mosquitto, PublishReply, RawAck, RawAckKind, RawPacket, RawProperty, RawPublish,
+    ReceivedPublish, ScriptedBroker, TestConfig,
 };
 use serde_json::Value;
 
-use crate::delivery::fan_out::{self, To};
-use crate::fixture::scripted::Judged;
-use crate::fixture::{BRIDGE, TIMEOUT, asked, publish, said, until};
+use crate::fixture::{
+    BridgeBuilder, DENYING, Fixture, SHORT_DEFERRAL, eventually, json_of, messages, publish,
+    stdout_of,
+};
 
 /// Refuses two topics, with a reason string.
 fn explaining() -> Behaviour {
@@ -34,40 +35,27 @@ fn letter<'a>(list: &'a Value, topic: &str) -> &'a Value {
 
 #[tokio::test]
 async fn the_commands_show_all_details_of_refused_messages() {
-    let mut judged = Judged::start(explaining(), |config| {
-        config.binding("deferred: { window: 1s, retry_interval: 1s }")
-    })
-    .await;
-    judged
-        .publish_to_the_queue(&["a", "denied", "bad", "b"])
+    let mut env = Fixture::scripted(explaining(), |config| config.binding(SHORT_DEFERRAL)).await;
+    env.publish_to_the_queue(&["a", "denied", "bad", "b"]).await;
+    env.uplink_mut().accept().await;
+    env.until("both are given up", |ledger| ledger.dead_letters == 2)
         .await;
-    judged.line.accept().await;
-    until(&judged.bridge, "both are given up", |ledger| {
-        ledger.dead_letters == 2
-    })
-    .await;
     // Add queued and deferred messages, which still wait when the bridge ends.
-    judged.bridge.sigterm();
-    assert!(judged.bridge.wait().await.success());
-    let longer = TestConfig::between(judged.source.url(), judged.line.url());
-    judged.installation.reconfigure(&longer);
-    judged.bridge.relaunch();
-    judged.bridge.ready().await;
-    judged.publish_to_the_queue(&["denied"]).await;
-    judged.line.accept().await;
-    until(&judged.bridge, "it is deferred", |ledger| {
-        ledger.deferred == 1
-    })
-    .await;
-    judged.lose_the_line().await;
-    judged.publish(&["c", "d"]).await;
-    until(&judged.bridge, "they are queued", |ledger| {
-        ledger.queued == 2
-    })
-    .await;
-    judged.bridge.kill().await;
+    env.bridge.stop().await;
+    let longer = TestConfig::between(env.source.url(), env.uplink().url());
+    env.installation.reconfigure(&longer);
+    env.bridge.start_again().await;
+    env.publish_to_the_queue(&["denied"]).await;
+    env.uplink_mut().accept().await;
+    env.until("it is deferred", |ledger| ledger.deferred == 1)
+        .await;
+    env.cut_uplink().await;
+    env.publish(messages(&["c", "d"])).await;
+    env.until("they are queued", |ledger| ledger.queued == 2)
+        .await;
+    env.bridge.kill().await;
 
-    let status = asked(&judged.installation, "status DATA").await;
+    let status = json_of(&env.installation, "status DATA").await;
     assert_eq!(status["bridge"]["running"], false, "{status}");
     let binding = &status["bindings"][0];
     assert_eq!(
@@ -83,7 +71,7 @@ async fn the_commands_show_all_details_of_refused_messages() {
         "{status}"
     );
 
-    let list = asked(&judged.installation, "dead-letters list DATA").await;
+    let list = json_of(&env.installation, "dead-letters list DATA").await;
     assert_eq!(list["total"], 2, "{list}");
     for (topic, reason, code, why) in [
         ("denied", "not_authorized", 0x87, "ACL plant-7: no write"),
@@ -111,11 +99,7 @@ async fn the_commands_show_all_details_of_refused_messages() {
 
         let id = letter["message_id"].as_str().unwrap();
         let entry = letter["id"].as_str().unwrap();
-        let whole = asked(
-            &judged.installation,
-            &format!("dead-letters show DATA {id}"),
-        )
-        .await;
+        let whole = json_of(&env.installation, &format!("dead-letters show DATA {id}")).await;
         let whole = &whole["dead_letters"][0];
         for field in [
             "id",
@@ -128,11 +112,7 @@ async fn the_commands_show_all_details_of_refused_messages() {
             assert_eq!(whole[field], letter[field], "{whole}");
         }
         assert_eq!(whole["payload_text"], "x", "{whole}");
-        let text = said(
-            &judged.installation,
-            &format!("dead-letters show DATA {id}"),
-        )
-        .await;
+        let text = stdout_of(&env.installation, &format!("dead-letters show DATA {id}")).await;
         for fact in [
             id,
             entry,
@@ -148,10 +128,10 @@ async fn the_commands_show_all_details_of_refused_messages() {
         }
         assert!(text.contains(&format!("(0x{code:02x})")), "{text}");
         let command = format!("dead-letters list DATA --reason {reason} {topic}");
-        let listed = said(&judged.installation, &command).await;
+        let listed = stdout_of(&env.installation, &command).await;
         assert_eq!(listed.matches(entry).count(), 1, "{listed}");
         let command = format!("dead-letters show DATA {entry}");
-        assert_eq!(said(&judged.installation, &command).await, text);
+        assert_eq!(stdout_of(&env.installation, &command).await, text);
     }
 }
 
@@ -171,28 +151,20 @@ async fn i26_the_log_names_a_refused_topic_once_per_binding_and_reason() {
     let source = Mosquitto::start().await;
     let one = ScriptedBroker::behaving(refusing()).await;
     let other = ScriptedBroker::behaving(refusing()).await;
-    let to = |name, broker: &ScriptedBroker| To {
-        name,
-        url: broker.url(),
-        session: "",
-        binding: "",
-    };
-    let installation =
-        fan_out::installation(&source.url(), &[to("one", &one), to("other", &other)]);
-    let bridge = installation.bridge(BRIDGE).args(["--log-format", "json"]);
-    let bridge = bridge.ready_path("/readyz?level=full").start().await;
-    let topics = ["hall/1", "hall/2"];
+    let urls = [("one", one.url()), ("other", other.url())];
+    let builder = BridgeBuilder::fan_out(&source.url(), &urls, "").ready_at("full");
+    let bridge = builder
+        .process(|it| it.args(["--log-format", "json"]))
+        .start()
+        .await;
+    let topics = ["t/1", "t/2"];
     let messages = (0..TIMES).flat_map(|_| topics.map(|topic| RawPublish::new(topic, "x")));
     publish(source.port(), messages).await;
     let all = u64::try_from(TIMES * topics.len()).unwrap();
     for binding in ["one", "other"] {
-        let ledger = BindingLedger::until(
-            &bridge,
-            ("all", binding),
-            "all are refused",
-            TIMEOUT,
-            |ledger| ledger.dead_letters == all,
-        );
+        let ledger = bridge.until_at(("all", binding), "all are refused", |ledger| {
+            ledger.dead_letters == all
+        });
         assert_eq!(ledger.await.received, all);
         let metrics = bridge.metrics().await;
         for reason in ["payload_format_invalid", "implementation_specific_error"] {
@@ -222,4 +194,26 @@ async fn i26_the_log_names_a_refused_topic_once_per_binding_and_reason() {
         }
     }
     assert_eq!(announced, expected, "{log}");
+}
+
+#[tokio::test]
+async fn i26_many_refusals_of_a_topic_are_one_line_of_the_log() {
+    // A busy machine may queue a message before its refusal comes.
+    let env = Fixture::to(Mosquitto::builder().acl(DENYING), |config| {
+        config.binding(SHORT_DEFERRAL)
+    })
+    .await;
+    env.until_live("all/out", 1).await;
+    env.publish(messages(&["denied/1"; 20])).await;
+    env.publish(messages(&["denied/2"])).await;
+    env.until("all are given up", |it| it.dead_letters == 21)
+        .await;
+    let naming = |topic| {
+        let log = env.stderr();
+        log.lines()
+            .filter(|line| line.contains("\"refused\"") && line.contains(topic))
+            .count()
+    };
+    eventually("the last refusal is logged", || naming("denied/2") == 1).await;
+    assert_eq!(naming("denied/1"), 1, "{}", env.output());
 }

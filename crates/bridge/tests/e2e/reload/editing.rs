@@ -1,21 +1,17 @@
-//! A source, two recipients, and a bridge whose file a test edits.
+//! A source, two recipients, and a bridge whose file a test edits field by field.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::fs;
-use std::ops::Range;
+use std::ops::{Deref, DerefMut, Range};
 use std::time::{Duration, Instant};
 
-use bridge_testkit::{
-    BridgeProcess, CutMode, Installation, Mosquitto, PortLease, Postgres, Proxy, http, wait_for,
-};
+use bridge_testkit::{Mosquitto, PortLease, Postgres, Proxy, wait_for};
 use serde_json::Value;
 
 use super::logins::{BridgePort, Logins};
 use super::traffic::{Recipient, Traffic};
-use crate::admin::site::{Said, TOKEN, ask};
-use crate::fixture::BRIDGE;
-use crate::retained::values::values;
+use crate::fixture::{Bridge, BridgeBuilder, TOKEN, take_down, values};
 
 /// Longer than elsewhere: with a shared queue, `session_left_behind` alone takes 20 seconds.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -37,7 +33,7 @@ pub(super) enum By {
 
 /// The brokers. A file has their URLs as `SOURCE`, `GATE`, `CLOUD`, `PARTNER` and `DIRECT`, which is
 /// the cloud without its line.
-pub(super) struct Plant {
+pub(super) struct Brokers {
     pub(super) source: Mosquitto,
     source_port: BridgePort,
     /// A line to the source. While it is closed, the backlog of its sessions waits at the broker.
@@ -46,11 +42,9 @@ pub(super) struct Plant {
     pub(super) partner: Recipient,
 }
 
-/// A bridge with an admin API.
+/// A bridge with an admin API, whose configuration is a [`File`].
 pub(super) struct Replica {
-    pub(super) process: BridgeProcess,
-    pub(super) installation: Installation,
-    admin: PortLease,
+    bridge: Bridge,
     urls: Urls,
 }
 
@@ -141,9 +135,9 @@ impl File {
     }
 }
 
-// === impl Plant ===
+// === impl Brokers ===
 
-impl Plant {
+impl Brokers {
     pub(super) async fn with_logins(logins: Logins) -> Self {
         let source = Mosquitto::builder().terse();
         let source = source.config_line("log_type subscribe\nlog_type unsubscribe");
@@ -163,20 +157,20 @@ impl Plant {
     }
 
     pub(super) async fn running_with(logins: Logins, file: &File) -> (Self, Replica, Traffic) {
-        let plant = Self::with_logins(logins).await;
-        let bridge = plant.replica(file).await;
+        let brokers = Self::with_logins(logins).await;
+        let bridge = brokers.replica(file).await;
         bridge.until_ready("full").await;
-        let traffic = Traffic::to(&plant.source, &["t"]).await;
-        (plant, bridge, traffic)
+        let traffic = Traffic::to(&brokers.source, &["t"]).await;
+        (brokers, bridge, traffic)
     }
 
     /// As [`Self::running`], with closed lines and `count` numbers in the queue of `r/out`.
     pub(super) async fn with_backlog(file: &File, count: u64) -> (Self, Replica, Traffic) {
-        let (mut plant, bridge, mut traffic) = Self::running(file).await;
-        plant.close_lines().await;
+        let (mut brokers, bridge, mut traffic) = Self::running(file).await;
+        brokers.close_lines().await;
         traffic.send(count).await;
         bridge.until_queued("r", 2 * count).await;
-        (plant, bridge, traffic)
+        (brokers, bridge, traffic)
     }
 
     pub(super) async fn replica(&self, file: &File) -> Replica {
@@ -191,12 +185,12 @@ impl Plant {
     }
 
     pub(super) async fn close_gate(&mut self) {
-        close(&mut self.gate).await;
+        take_down(&mut self.gate).await;
     }
 
     pub(super) async fn close_lines(&mut self) {
-        close(&mut self.cloud.line).await;
-        close(&mut self.partner.line).await;
+        take_down(&mut self.cloud.line).await;
+        take_down(&mut self.partner.line).await;
     }
 
     pub(super) async fn open_lines(&mut self) {
@@ -206,7 +200,7 @@ impl Plant {
 
     /// Waits until the source has this subscription, or has ended it.
     pub(super) async fn until_subscribed(&self, client_id: &str, filter: &str, expected: bool) {
-        eventually(async || {
+        until_ok(async || {
             let log = self.source.log();
             let last = |qos| log.rfind(&format!(": {client_id} {qos}{filter}\n"));
             let is_subscribed = last("1 ").max(last("2 ")) > last("");
@@ -226,7 +220,7 @@ impl Plant {
 
     /// Waits until each number has arrived at one of the places.
     pub(super) async fn until_arrived(&self, places: &[&str], numbers: Range<u64>) {
-        eventually(async || {
+        until_ok(async || {
             let arrived: BTreeSet<_> = places.iter().flat_map(|it| self.events(it)).collect();
             let missing: Vec<_> = numbers.clone().filter(|it| !arrived.contains(it)).collect();
             require(
@@ -248,8 +242,8 @@ impl Plant {
     pub(super) async fn until_values(&self, place: &str, bridge: &Replica, traffic: &Traffic) {
         let (recipient, stream) = self.recipient(place);
         let (prefix, expected) = (format!("{stream}/"), &traffic.values);
-        eventually(async || {
-            let metrics = bridge.process.metrics().await;
+        until_ok(async || {
+            let metrics = bridge.metrics().await;
             for name in ["bridge_queue_depth", "bridge_in_progress"] {
                 let samples = metrics.samples().iter();
                 let left: Vec<_> =
@@ -291,14 +285,9 @@ impl Plant {
 impl Replica {
     async fn start(file: &File, urls: Urls) -> Self {
         let admin = PortLease::take();
-        let installation = Installation::with(|monitor| file.yaml(monitor, admin.port(), &urls));
-        fs::write(installation.config_path().with_file_name("token"), TOKEN).unwrap();
-        let mut replica = Self {
-            process: installation.bridge(BRIDGE).spawn(),
-            installation,
-            admin,
-            urls,
-        };
+        let builder = BridgeBuilder::new(&|monitor| file.yaml(monitor, admin.port(), &urls));
+        let bridge = builder.with_admin_at(admin).spawn();
+        let mut replica = Self { bridge, urls };
         replica.until_started().await;
         replica
     }
@@ -306,7 +295,7 @@ impl Replica {
     /// Writes a file beside that of the bridge, and returns its path.
     pub(super) fn write_as(&self, name: &str, file: &File) -> String {
         let path = self.installation.config_path().with_file_name(name);
-        let yaml = file.yaml(self.process.monitor_port(), self.admin.port(), &self.urls);
+        let yaml = file.yaml(self.monitor_port(), self.admin().0, &self.urls);
         fs::write(&path, yaml).unwrap();
         path.to_str().unwrap().to_owned()
     }
@@ -328,7 +317,7 @@ impl Replica {
                 self.start_with(file).await;
             }
             By::Kill => {
-                self.process.kill().await;
+                self.kill().await;
                 self.start_with(file).await;
             }
             By::Replacement => {
@@ -348,34 +337,19 @@ impl Replica {
         }
     }
 
-    pub(super) async fn stop(&mut self) {
-        self.process.sigterm();
-        assert!(self.process.wait().await.success());
-    }
-
     pub(super) async fn start_with(&mut self, file: &File) {
         self.write(file);
-        self.process.relaunch();
+        self.relaunch();
         self.until_started().await;
-    }
-
-    pub(super) async fn ask(&self, words: &str) -> Said {
-        ask(&self.admin, &self.installation, words).await
-    }
-
-    /// Runs a command that has to succeed.
-    pub(super) async fn run(&self, words: &str) {
-        let said = self.ask(words).await;
-        assert_eq!(said.code, 0, "{words}: {}", said.all());
     }
 
     /// Waits until this replica is no standby, and is ready at this level.
     pub(super) async fn until_ready(&self, level: &str) {
         let path = format!("/readyz?level={level}");
-        eventually(async || {
-            let bridge = self.get("bridge").await?;
+        until_ok(async || {
+            let bridge = self.api("bridge").await?;
             require(bridge["role"] != "standby", bridge.to_string())?;
-            let answer = self.process.get(&path).await.unwrap();
+            let answer = self.get(&path).await.unwrap();
             require(answer.status == 200, answer.body)
         })
         .await;
@@ -384,8 +358,8 @@ impl Replica {
     /// Waits until at least `count` messages are in the queue of the binding `out` of a route.
     pub(super) async fn until_queued(&self, route: &str, count: u64) {
         let labels = [("route", route), ("binding", "out")];
-        eventually(async || {
-            let metrics = self.process.metrics().await;
+        until_ok(async || {
+            let metrics = self.metrics().await;
             let depth = metrics.whole("bridge_queue_depth", &labels);
             require(
                 depth >= Some(count),
@@ -397,7 +371,7 @@ impl Replica {
 
     /// Waits for a condition of this type with these words in its text or bindings, and returns it.
     pub(super) async fn until_condition(&self, kind: &str, words: &str) -> Value {
-        eventually(async || {
+        until_ok(async || {
             let all = self.conditions().await;
             let has_words =
                 |it: &Value| format!("{} {}", it["text"], it["bindings"]).contains(words);
@@ -415,7 +389,7 @@ impl Replica {
     }
 
     pub(super) async fn until_no_condition(&self, kinds: &[&str]) {
-        eventually(async || {
+        until_ok(async || {
             let mut found = self.conditions().await;
             found.retain(|it| kinds.iter().any(|kind| it["type"] == *kind));
             require(found.is_empty(), format!("{found:#?}"))
@@ -424,32 +398,40 @@ impl Replica {
     }
 
     async fn conditions(&self) -> Vec<Value> {
-        let list = self.get("conditions").await.unwrap();
+        let list = self.api("conditions").await.unwrap();
         list["items"].as_array().unwrap().clone()
     }
 
     async fn until_started(&mut self) {
-        self.process.first_metrics().await;
-        eventually(async || self.get("bridge").await).await;
+        self.first_metrics().await;
+        until_ok(async || self.api("bridge").await).await;
     }
 
-    pub(super) async fn get(&self, path: &str) -> Result<Value, String> {
-        let (path, token) = (format!("/api/v1/{path}"), format!("Bearer {TOKEN}"));
-        let headers = [("Authorization", &*token)];
-        let answer = http::request(self.admin.port(), "GET", &path, &headers, "").await;
+    pub(super) async fn api(&self, path: &str) -> Result<Value, String> {
+        let (admin, path) = (self.admin(), format!("/{path}"));
+        let answer = admin.try_ask_within(TIMEOUT, "GET", &path, "").await;
         let answer = answer.map_err(|error| error.to_string())?;
         require(answer.status == 200, answer.body.clone())?;
         Ok(serde_json::from_str(&answer.body).unwrap())
     }
 }
 
-async fn close(line: &mut Proxy) {
-    line.refuse().await;
-    line.cut(CutMode::Reset);
+impl Deref for Replica {
+    type Target = Bridge;
+
+    fn deref(&self) -> &Bridge {
+        &self.bridge
+    }
+}
+
+impl DerefMut for Replica {
+    fn deref_mut(&mut self) -> &mut Bridge {
+        &mut self.bridge
+    }
 }
 
 /// Waits until `check` passes. After the timeout, the test fails with the last complaint.
-async fn eventually<T>(mut check: impl AsyncFnMut() -> Result<T, String>) -> T {
+async fn until_ok<T>(mut check: impl AsyncFnMut() -> Result<T, String>) -> T {
     let begun = Instant::now();
     wait_for("the check", Duration::MAX, async || match check().await {
         Err(complaint) if begun.elapsed() > TIMEOUT => panic!("{complaint}"),

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use bridge_testkit::Postgres;
 
-use super::editing::{By, File, Plant, Replica};
+use super::editing::{Brokers, By, File, Replica};
 use super::logins::Logins;
 use super::traffic::Traffic;
 
@@ -219,7 +219,7 @@ const EDITS: [Edit; 10] = [
 /// A bridge with the routes of all edits.
 struct Trial {
     bridge: Replica,
-    plant: Plant,
+    brokers: Brokers,
     traffic: Traffic,
     first: File,
     /// The numbers that were published and taken while the edits were in force.
@@ -261,10 +261,10 @@ impl Trial {
     /// Starts with closed lines, and one batch in each queue.
     async fn start(base: File, logins: Logins) -> Self {
         let first = for_all(&base.with_own_logins().edit(COMMON), Edit::add_route);
-        let (mut plant, bridge, _) = Plant::running_with(logins, &first).await;
+        let (mut brokers, bridge, _) = Brokers::running_with(logins, &first).await;
         let streams = [&EDITS.map(|edit| edit.name)[..], &["probe"]].concat();
-        let mut traffic = Traffic::to(&plant.source, &streams).await;
-        plant.close_lines().await;
+        let mut traffic = Traffic::to(&brokers.source, &streams).await;
+        brokers.close_lines().await;
         traffic.send(BATCH).await;
         for edit in &EDITS {
             bridge.until_queued(edit.name, 2 * BATCH).await;
@@ -272,7 +272,7 @@ impl Trial {
         traffic.changing = 2;
         Self {
             bridge,
-            plant,
+            brokers,
             traffic,
             first,
             edited: 0..0,
@@ -281,11 +281,11 @@ impl Trial {
 
     /// Applies a file under live traffic, while a second batch waits behind the gate.
     async fn apply(&mut self, by: By, file: &File) {
-        self.plant.close_gate().await;
+        self.brokers.close_gate().await;
         self.traffic.send(BATCH).await;
         let change = async || {
             self.bridge.apply(by, file).await;
-            self.plant.gate.accept().await;
+            self.brokers.gate.accept().await;
             self.bridge.until_ready("subscribed").await;
         };
         self.traffic.during(change).await;
@@ -293,12 +293,12 @@ impl Trial {
 
     /// Stops the active replica under live traffic, while a batch waits behind the gate.
     async fn hand_over_to(&mut self, standby: Replica) {
-        self.plant.close_gate().await;
+        self.brokers.close_gate().await;
         self.traffic.send(BATCH).await;
         let change = async || {
             self.bridge.stop().await;
             self.bridge = standby;
-            self.plant.gate.accept().await;
+            self.brokers.gate.accept().await;
             self.bridge.until_ready("subscribed").await;
         };
         self.traffic.during(change).await;
@@ -312,7 +312,9 @@ impl Trial {
                 ("hall", "split/#"),
                 ("former", "move/#"),
             ] {
-                self.plant.until_subscribed(client_id, filter, false).await;
+                self.brokers
+                    .until_subscribed(client_id, filter, false)
+                    .await;
             }
         };
         self.traffic.during(unsubscribed).await;
@@ -321,7 +323,7 @@ impl Trial {
 
     async fn send(&mut self) -> Range<u64> {
         let numbers = self.traffic.send(BATCH).await;
-        self.plant
+        self.brokers
             .until_arrived(&["cloud/probe"], 0..numbers.end)
             .await;
         numbers
@@ -332,8 +334,8 @@ impl Trial {
         self.traffic.changing = 1;
         let sent = 0..self.traffic.sent;
         let delivery = async || {
-            self.plant.open_lines().await;
-            self.plant.until_arrived(&["cloud/add"], sent).await;
+            self.brokers.open_lines().await;
+            self.brokers.until_arrived(&["cloud/add"], sent).await;
         };
         self.traffic.during(delivery).await;
     }
@@ -368,7 +370,7 @@ impl Trial {
     /// Each message has arrived where the rules say and nowhere else, and the values are right.
     async fn check(&mut self, is_reverted: bool) {
         let last = self.send().await;
-        let plant = &self.plant;
+        let brokers = &self.brokers;
         for edit in &EDITS {
             let [old, new] = edit.places;
             let (present, all) = (if is_reverted { old } else { new }, [old, new].concat());
@@ -378,7 +380,7 @@ impl Trial {
                 (last.clone(), present),
             ];
             match edit.backlog {
-                Backlog::Kept => plant.until_arrived(&all, 0..last.end).await,
+                Backlog::Kept => brokers.until_arrived(&all, 0..last.end).await,
                 Backlog::Drained => phases.push((BATCH..2 * BATCH, old)),
                 Backlog::Redirected => phases = vec![(0..last.end, present)],
                 Backlog::Dropped => phases = vec![(last.end - 1..last.end, new), (0..BATCH, &[])],
@@ -386,17 +388,19 @@ impl Trial {
             if edit.backlog != Backlog::Dropped {
                 for place in present {
                     if old.contains(place) && new.contains(place) {
-                        plant.until_arrived(&[place], 0..last.end).await;
+                        brokers.until_arrived(&[place], 0..last.end).await;
                     }
-                    plant.until_values(place, &self.bridge, &self.traffic).await;
+                    brokers
+                        .until_values(place, &self.bridge, &self.traffic)
+                        .await;
                 }
             }
             for (numbers, expected) in phases {
                 for place in expected {
-                    plant.until_arrived(&[place], numbers.clone()).await;
+                    brokers.until_arrived(&[place], numbers.clone()).await;
                 }
                 for place in all.iter().filter(|place| !expected.contains(place)) {
-                    plant.assert_none_arrived(place, numbers.clone()).await;
+                    brokers.assert_none_arrived(place, numbers.clone()).await;
                 }
             }
         }
@@ -442,7 +446,7 @@ async fn undeclared(by: By, logins: Logins) {
         trial.until_left(edit.left).await;
         if let Some(binding) = edit.reassign_to {
             trial
-                .plant
+                .brokers
                 .assert_none_arrived(edit.places[0][0], 0..BATCH)
                 .await;
             let command = format!("queue reassign {} --to {binding} --yes", edit.left[0].1);
@@ -465,10 +469,10 @@ async fn reverted_rollout(is_declared: bool) {
     let mut trial = Trial::start(File::default().shared(&database), Logins::Unlimited).await;
     let first = trial.first.clone();
     let advised = for_all(&first, Edit::declare_revert);
-    let standby = trial.plant.replica(&for_all(&first, Edit::declare)).await;
+    let standby = trial.brokers.replica(&for_all(&first, Edit::declare)).await;
     trial.hand_over_to(standby).await;
     let standby = trial
-        .plant
+        .brokers
         .replica(if is_declared { &advised } else { &first })
         .await;
     trial.send_edited().await;
@@ -508,6 +512,7 @@ async fn i33_declared_edits_lose_nothing_by_restart() {
     declared(By::Restart, Logins::Unlimited).await;
 }
 
+#[cfg(feature = "postgres")]
 #[tokio::test]
 #[ignore = "long suite: it waits 20 s for a condition of the shared queue"]
 async fn i33_a_rollout_with_a_declared_revert_loses_nothing() {
@@ -524,6 +529,7 @@ async fn i33_undeclared_edits_are_refused_and_after_a_restart_the_advice_recover
     undeclared(By::Restart, Logins::Unlimited).await;
 }
 
+#[cfg(feature = "postgres")]
 #[tokio::test]
 #[ignore = "long suite: it waits 20 s for a condition of the shared queue"]
 async fn i33_after_the_plain_revert_of_a_rollout_the_advice_recovers_all() {

@@ -230,6 +230,7 @@ async fn said(command: &str, files: &[&Path]) -> (i32, String) {
     )
 }
 
+#[cfg(all(feature = "http", feature = "postgres"))]
 #[tokio::test]
 #[ignore = "long suite: it starts the program 400 times"]
 async fn each_change_takes_effect_while_the_bridge_runs_or_is_said_to_need_a_restart() {

@@ -8,7 +8,7 @@ use bridge_testkit::{ClientOptions, RawClient, RawPublish, wait_for};
 use tokio::task::JoinHandle;
 use tokio::time::{interval, sleep};
 
-use super::{Site, connects, route};
+use super::{connects, reload, route, start};
 use crate::fixture::TIMEOUT;
 
 const ROUTES: usize = 10;
@@ -124,18 +124,18 @@ async fn reloads_under_load_cost_no_message_and_the_other_routes_nothing() {
         });
         routes.collect()
     };
-    let site = Site::start(&routes(0)).await;
-    let base = site.yaml();
+    let env = start(&routes(0)).await;
+    let base = env.yaml();
     let (head, _) = base.split_once("routes:\n").unwrap();
     let began = Instant::now();
     let mut subscriber = ClientOptions::new("subscriber")
-        .connect(site.destination.port())
+        .connect(env.destination.port())
         .await
         .unwrap();
     subscriber.subscribe(&[("#", 1)]).await.unwrap();
     let [reloading, over, all] = [(); 3].map(|()| Arc::new(AtomicBool::new(false)));
     let feeder = feed(
-        site.source.port(),
+        env.source.port(),
         rate,
         began,
         reloading.clone(),
@@ -160,7 +160,8 @@ async fn reloads_under_load_cost_no_message_and_the_other_routes_nothing() {
     for round in 1..=reloads {
         let next = Instant::now() + Duration::from_millis(100);
         if round % 2 == 0 {
-            site.reload(
+            reload(
+                &env,
                 &format!("{head}routes:\n{}  broken: 1\n", routes(round)),
                 false,
             )
@@ -169,15 +170,14 @@ async fn reloads_under_load_cost_no_message_and_the_other_routes_nothing() {
             // In one of ten reloads, the session of the route reconnects as well.
             let keep_alive = if round % 10 == 1 { 40 + round % 3 } else { 30 };
             let head = head.replace("keep_alive: 30s", &format!("keep_alive: {keep_alive}s"));
-            site.reload(&format!("{head}routes:\n{}", routes(round)), true)
-                .await;
+            reload(&env, &format!("{head}routes:\n{}", routes(round)), true).await;
         }
         sleep(next.saturating_duration_since(Instant::now())).await;
     }
     over.store(true, Ordering::SeqCst);
     let sent = feeder.await.unwrap();
     wait_for("everything is delivered", TIMEOUT, async || {
-        let metrics = site.bridge.metrics().await;
+        let metrics = env.metrics().await;
         (metrics.whole("bridge_delivered_total", &[]) >= Some(sent)).then_some(())
     })
     .await;
@@ -196,7 +196,7 @@ async fn reloads_under_load_cost_no_message_and_the_other_routes_nothing() {
     );
     assert_eq!(arrivals.total(), sent, "nothing is lost");
     assert_eq!(twice, [0; ROUTES]);
-    assert_eq!(connects(&site.source, "plant"), 1);
-    assert_eq!(connects(&site.destination, "cloud"), 1);
-    assert!(connects(&site.destination, "spare") > 1);
+    assert_eq!(connects(&env.source, "plant"), 1);
+    assert_eq!(connects(&env.destination, "cloud"), 1);
+    assert!(connects(&env.destination, "spare") > 1);
 }

@@ -2,8 +2,8 @@
 
 use serde_json::json;
 
-use super::editing::{File, Plant, Replica};
-use crate::admin::site::{Said, run};
+use super::editing::{Brokers, File, Replica};
+use crate::fixture::{CommandOutput, run};
 
 const RENAME: &str = "rename routes.r routes.new";
 const DECLARED: &str = "rename routes.r routes.new\nroutes.new.bindings.out.id: r/out";
@@ -12,7 +12,7 @@ const INVALID: &str = "routes.r.bindings.out.session: nowhere";
 const RESTART: &str = "monitor.listen: 127.0.0.1:1";
 
 /// Plans an edit. `option` gets the file of the bridge.
-async fn plan(bridge: &Replica, edit: &str, option: &str, more: &[&str]) -> Said {
+async fn plan(bridge: &Replica, edit: &str, option: &str, more: &[&str]) -> CommandOutput {
     let new = bridge.write_as("new.yaml", &File::with_one_route().edit(edit));
     let old = bridge.installation.config_path();
     let args = ["plan", &new, option, old.to_str().unwrap()];
@@ -22,7 +22,7 @@ async fn plan(bridge: &Replica, edit: &str, option: &str, more: &[&str]) -> Said
 #[tokio::test]
 async fn plan_counts_the_messages_of_a_running_and_of_a_stopped_bridge() {
     let first = File::with_one_route();
-    let (mut plant, mut bridge, traffic) = Plant::with_backlog(&first, 50).await;
+    let (mut brokers, mut bridge, traffic) = Brokers::with_backlog(&first, 50).await;
     for is_stopped in [false, true] {
         if is_stopped {
             bridge.stop().await;
@@ -61,14 +61,14 @@ async fn plan_counts_the_messages_of_a_running_and_of_a_stopped_bridge() {
             );
         }
     }
-    plant.open_lines().await;
+    brokers.open_lines().await;
     bridge.start_with(&first).await;
-    plant.until_complete(&bridge, &traffic).await;
+    brokers.until_complete(&bridge, &traffic).await;
 }
 
 #[tokio::test]
 async fn plan_compares_two_files_without_a_bridge_or_its_data() {
-    let (_plant, mut bridge, _) = Plant::running(&File::with_one_route()).await;
+    let (_brokers, mut bridge, _) = Brokers::running(&File::with_one_route()).await;
     bridge.stop().await;
     std::fs::remove_dir_all(bridge.installation.data_dir()).unwrap();
     for (edit, code, words) in [

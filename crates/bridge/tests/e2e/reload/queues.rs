@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use bridge_testkit::{BindingLedger, RawPublish, wait_for};
 
-use super::editing::{By, File, Plant};
+use super::editing::{Brokers, By, File};
 use super::traffic::Traffic;
-use crate::fixture::{TIMEOUT, publish};
+use crate::fixture::{TIMEOUT, assert_says, publish};
 
 const RENAME: &str = "rename routes.r routes.new
     routes.new.bindings.out.id: r/out";
@@ -20,7 +20,7 @@ const REMOVAL: &str = "delete routes.r.bindings.out
 #[tokio::test]
 async fn i33_a_queue_and_its_pause_follow_two_renames_in_order_also_through_a_kill() {
     let file = File::with_one_route();
-    let (plant, mut bridge, mut traffic) = Plant::running(&file).await;
+    let (brokers, mut bridge, mut traffic) = Brokers::running(&file).await;
     bridge.run("bindings pause r/out").await;
     traffic.send(300).await;
     bridge.until_queued("r", 600).await;
@@ -39,13 +39,15 @@ async fn i33_a_queue_and_its_pause_follow_two_renames_in_order_also_through_a_ki
         .during(async || bridge.apply(By::Kill, &file).await)
         .await;
     bridge.until_condition("binding_paused", "newest/out").await;
-    plant.assert_none_arrived("cloud/t", 0..traffic.sent).await;
+    brokers
+        .assert_none_arrived("cloud/t", 0..traffic.sent)
+        .await;
 
     traffic
-        .during(async || bridge.run("bindings resume newest/out").await)
+        .during(async || drop(bridge.run("bindings resume newest/out").await))
         .await;
-    plant.until_complete(&bridge, &traffic).await;
-    let (mut events, mut seen) = (plant.events("cloud/t"), BTreeSet::new());
+    brokers.until_complete(&bridge, &traffic).await;
+    let (mut events, mut seen) = (brokers.events("cloud/t"), BTreeSet::new());
     events.retain(|number| seen.insert(*number));
     assert!(events.is_sorted(), "{events:?}");
 }
@@ -53,18 +55,13 @@ async fn i33_a_queue_and_its_pause_follow_two_renames_in_order_also_through_a_ki
 #[tokio::test]
 async fn i33_dead_letters_follow_a_rename_and_keep_their_binding_in_the_file() {
     let file = File::with_one_route().edit("routes.r.bindings.out.topic: \"{topic[5]}\"");
-    let (plant, mut bridge, mut traffic) = Plant::running(&file).await;
+    let (brokers, mut bridge, mut traffic) = Brokers::running(&file).await;
     traffic.send(10).await;
     // The first fetch of retained messages may bring some of the messages a second time.
     let are_dead = |ledger: &BindingLedger| ledger.dead_letters >= 20;
-    BindingLedger::until(
-        &bridge.process,
-        ("r", "out"),
-        "dead letters",
-        TIMEOUT,
-        are_dead,
-    )
-    .await;
+    bridge
+        .until_at(("r", "out"), "dead letters", are_dead)
+        .await;
     let retired = File::with_one_route().edit(NEXT);
     bridge.apply(By::Reload, &retired).await;
     bridge.refuses(&retired.edit(REMOVAL), &["r/out"]).await;
@@ -73,7 +70,7 @@ async fn i33_dead_letters_follow_a_rename_and_keep_their_binding_in_the_file() {
         .edit("routes.new.bindings.next.id: r/next");
     bridge.apply(By::Kill, &renamed).await;
     bridge.run("dead-letters redrive --route new --yes").await;
-    plant.until_complete(&bridge, &traffic).await;
+    brokers.until_complete(&bridge, &traffic).await;
     bridge.until_condition("removable", "binding new/out").await;
 }
 
@@ -81,7 +78,7 @@ async fn i33_dead_letters_follow_a_rename_and_keep_their_binding_in_the_file() {
 async fn i33_another_customer_at_the_same_url_gets_nothing_of_the_backlog() {
     for by in [By::Force, By::Restart] {
         let first = File::with_one_route().edit("sessions.cloud.username: a");
-        let (mut plant, mut bridge, mut traffic) = Plant::with_backlog(&first, 50).await;
+        let (mut brokers, mut bridge, mut traffic) = Brokers::with_backlog(&first, 50).await;
         let file = first.edit(
             "rename sessions.cloud sessions.b
              sessions.b.username: b
@@ -89,14 +86,14 @@ async fn i33_another_customer_at_the_same_url_gets_nothing_of_the_backlog() {
         );
         bridge.refuses(&file, &["r/out"]).await;
         bridge.apply(by, &file).await;
-        plant.open_lines().await;
-        plant
+        brokers.open_lines().await;
+        brokers
             .until_arrived(&["cloud/t"], traffic.send(10).await)
             .await;
         bridge
             .until_condition("queue_orphaned", "r/out@cloud@test")
             .await;
-        plant.assert_none_arrived("cloud/t", 0..50).await;
+        brokers.assert_none_arrived("cloud/t", 0..50).await;
     }
 }
 
@@ -108,9 +105,9 @@ async fn i33_routes_that_swap_their_names_do_not_swap_their_backlogs() {
              routes.s.from: { session: plant, topics: [u/#] }
              routes.s.bindings.out.session: partner",
         );
-        let (mut plant, mut bridge, _) = Plant::running(&first).await;
-        let mut traffic = Traffic::to(&plant.source, &["t", "u"]).await;
-        plant.close_lines().await;
+        let (mut brokers, mut bridge, _) = Brokers::running(&first).await;
+        let mut traffic = Traffic::to(&brokers.source, &["t", "u"]).await;
+        brokers.close_lines().await;
         traffic.send(50).await;
         bridge.until_queued("r", 100).await;
         bridge.until_queued("s", 100).await;
@@ -121,29 +118,29 @@ async fn i33_routes_that_swap_their_names_do_not_swap_their_backlogs() {
         );
         bridge.refuses(&file, &["r/out", "s/out"]).await;
         bridge.apply(by, &file).await;
-        plant.open_lines().await;
+        brokers.open_lines().await;
         traffic.send(10).await;
         for (queue, binding, right, wrong) in [
             ("r/out@cloud@test", "s/out", "cloud/t", "partner/t"),
             ("s/out@partner@test", "r/out", "partner/u", "cloud/u"),
         ] {
-            plant.until_arrived(&[right], 50..60).await;
+            brokers.until_arrived(&[right], 50..60).await;
             bridge.until_condition("queue_orphaned", queue).await;
             bridge
                 .run(&format!("queue reassign {queue} --to {binding} --yes"))
                 .await;
-            plant.until_arrived(&[right], 0..60).await;
-            plant.assert_none_arrived(wrong, 0..60).await;
+            brokers.until_arrived(&[right], 0..60).await;
+            brokers.assert_none_arrived(wrong, 0..60).await;
         }
-        plant.until_values("cloud/t", &bridge, &traffic).await;
-        plant.until_values("partner/u", &bridge, &traffic).await;
+        brokers.until_values("cloud/t", &bridge, &traffic).await;
+        brokers.until_values("partner/u", &bridge, &traffic).await;
     }
 }
 
 #[tokio::test]
 async fn i33_a_lower_max_age_drops_waiting_messages_only_with_force() {
     let first = File::with_one_route();
-    let (mut plant, mut bridge, _) = Plant::with_backlog(&first, 250).await;
+    let (mut brokers, mut bridge, _) = Brokers::with_backlog(&first, 250).await;
     let aged = |age| first.edit(&format!("routes.r.bindings.out.queue.max_age: {age}"));
     let plan = format!("plan {}", bridge.write_as("new.yaml", &aged("1s")));
     wait_for("all messages are too old", TIMEOUT, async || {
@@ -160,36 +157,29 @@ async fn i33_a_lower_max_age_drops_waiting_messages_only_with_force() {
     bridge.until_queued("r", 500).await;
 
     bridge.apply(By::Force, &aged("1s")).await;
-    plant.open_lines().await;
+    brokers.open_lines().await;
     let are_dropped = |ledger: &BindingLedger| ledger.dropped == 500;
-    BindingLedger::until(
-        &bridge.process,
-        ("r", "out"),
-        "dropped",
-        TIMEOUT,
-        are_dropped,
-    )
-    .await;
+    bridge.until_at(("r", "out"), "dropped", are_dropped).await;
 }
 
 #[tokio::test]
 async fn i33_a_refused_reload_leaves_the_bridge_ready_and_is_applied_when_the_queue_is_empty() {
     let first = File::with_one_route().edit("reload.watch: true");
-    let (plant, mut bridge, mut traffic) = Plant::running(&first).await;
+    let (brokers, mut bridge, mut traffic) = Brokers::running(&first).await;
     bridge.run("bindings pause r/out").await;
     let backlog = traffic.send(100).await;
     bridge.until_queued("r", 200).await;
     bridge.apply(By::Reload, &first.edit(NEXT)).await;
     bridge.write(&first.edit(NEXT).edit(REMOVAL));
     bridge.until_condition("reload_rejected", "r/out").await;
-    let answer = bridge.process.get("/readyz").await.unwrap();
+    let answer = bridge.get("/readyz").await.unwrap();
     assert_eq!(answer.status, 200, "{}", answer.body);
 
     bridge.run("bindings resume r/out").await;
     bridge
         .until_no_condition(&["reload_rejected", "retiring", "removable", "queue_orphaned"])
         .await;
-    plant.until_arrived(&["cloud/t"], backlog).await;
+    brokers.until_arrived(&["cloud/t"], backlog).await;
     assert_eq!(
         bridge.ask("bindings pause r/out").await.code,
         1,
@@ -200,7 +190,7 @@ async fn i33_a_refused_reload_leaves_the_bridge_ready_and_is_applied_when_the_qu
 #[tokio::test]
 async fn i33_removed_confirms_only_the_ids_that_it_lists_and_deletes_no_message() {
     let first = File::with_one_route();
-    let (mut plant, mut bridge, traffic) = Plant::with_backlog(&first, 50).await;
+    let (mut brokers, mut bridge, traffic) = Brokers::with_backlog(&first, 50).await;
     let without = first.edit(NEXT).edit(REMOVAL);
     bridge
         .refuses(&without.edit("removed: [r/other]"), &["r/out"])
@@ -209,16 +199,16 @@ async fn i33_removed_confirms_only_the_ids_that_it_lists_and_deletes_no_message(
         .apply(By::Reload, &without.edit("removed: [r/out]"))
         .await;
     bridge.until_condition("queue_orphaned", "r/out").await;
-    plant.open_lines().await;
+    brokers.open_lines().await;
     bridge.apply(By::Reload, &first.edit(NEXT)).await;
-    plant.until_complete(&bridge, &traffic).await;
-    plant.assert_none_arrived("partner/t", 0..50).await;
+    brokers.until_complete(&bridge, &traffic).await;
+    brokers.assert_none_arrived("partner/t", 0..50).await;
 }
 
 #[tokio::test]
 async fn i08_a_value_that_is_cleared_during_a_split_stays_cleared() {
     let first = File::with_one_route();
-    let (plant, mut bridge, mut traffic) = Plant::running(&first).await;
+    let (brokers, mut bridge, mut traffic) = Brokers::running(&first).await;
     bridge.run("bindings pause r/out").await;
     traffic.send(100).await;
     bridge.until_queued("r", 200).await;
@@ -229,44 +219,44 @@ async fn i08_a_value_that_is_cleared_during_a_split_stays_cleared() {
     );
     bridge.apply(By::Reload, &split).await;
     traffic.clear_a_value().await;
-    plant
+    brokers
         .until_arrived(&["cloud/t"], traffic.send(1).await)
         .await;
     bridge.run("bindings resume r/out").await;
     bridge.until_condition("removable", "binding r/out").await;
-    plant.until_complete(&bridge, &traffic).await;
+    brokers.until_complete(&bridge, &traffic).await;
 }
 
 #[tokio::test]
 async fn i33_steps_that_remember_work_beside_a_retired_binding() {
     for step in ["dedupe: { within: 10m }", "on_change: {}"] {
         let first = File::with_one_route().edit(&format!("routes.r.steps: [{{ {step} }}]"));
-        let (plant, mut bridge, _) = Plant::running(&first).await;
+        let (brokers, mut bridge, _) = Brokers::running(&first).await;
         bridge.apply(By::Reload, &first.edit(NEXT)).await;
         for number in 0..3 {
             let events = [number, number + 1].map(|it| RawPublish::new("t/event", it.to_string()));
-            publish(plant.source.port(), events).await;
+            publish(brokers.source.port(), events).await;
             let is_settled = |it: &BindingLedger| it.delivered >= number + 2 && it.is_drained();
-            BindingLedger::until(&bridge.process, ("r", "next"), step, TIMEOUT, is_settled).await;
+            bridge.until_at(("r", "next"), step, is_settled).await;
         }
-        plant.until_arrived(&["partner/t"], 0..4).await;
-        assert_eq!(plant.events("partner/t"), [0, 1, 2, 3], "{step}");
+        brokers.until_arrived(&["partner/t"], 0..4).await;
+        assert_eq!(brokers.events("partner/t"), [0, 1, 2, 3], "{step}");
     }
 }
 
 #[tokio::test]
 async fn a_retired_binding_does_not_make_its_route_look_silent() {
     let first = File::with_one_route().edit("routes.r.expect_every: 1s");
-    let (plant, mut bridge, mut traffic) = Plant::running(&first).await;
+    let (brokers, mut bridge, mut traffic) = Brokers::running(&first).await;
     traffic.send(1).await;
-    plant.until_complete(&bridge, &traffic).await;
+    brokers.until_complete(&bridge, &traffic).await;
     bridge.apply(By::Reload, &first.edit(NEXT)).await;
     // The retired binding has been without a message for longer than the new one.
     let silent = bridge.until_condition("route_silent", "r/next").await;
     assert_eq!(silent["bindings"].as_array().unwrap().len(), 1, "{silent}");
 
     let last_received =
-        async || bridge.get("routes").await.unwrap()["items"][0]["last_received"].clone();
+        async || bridge.api("routes").await.unwrap()["items"][0]["last_received"].clone();
     let before = last_received().await;
     assert!(before.is_string(), "{before}");
     traffic.send(1).await;
@@ -279,7 +269,7 @@ async fn a_retired_binding_does_not_make_its_route_look_silent() {
 #[tokio::test]
 async fn the_question_about_an_orphaned_queue_counts_its_messages_by_either_name() {
     let first = File::with_one_route();
-    let (_plant, mut bridge, _) = Plant::with_backlog(&first, 10).await;
+    let (_brokers, mut bridge, _) = Brokers::with_backlog(&first, 10).await;
     bridge
         .apply(By::Force, &first.edit(NEXT).edit(REMOVAL))
         .await;
@@ -287,7 +277,7 @@ async fn the_question_about_an_orphaned_queue_counts_its_messages_by_either_name
     for name in ["r/out", "r/out@cloud@test"] {
         for command in ["delete --binding", "queue reassign --to r/next"] {
             let said = bridge.ask(&format!("{command} {name}")).await;
-            assert!(said.err.contains("20 waiting messages"), "{}", said.all());
+            assert_says(&said.err, &["20 waiting messages"]);
         }
     }
 }

@@ -8,15 +8,14 @@ use std::fs;
 use std::time::Duration;
 
 use bridge_testkit::{
-    Behaviour, ClientOptions, PublishReply, RawPublish, ScriptedBroker, wait_for, wait_until,
+    Behaviour, ClientOptions, PublishReply, RawPublish, ScriptedBroker, wait_for,
 };
 
-use super::editing::{By, File, Plant, Replica};
+use super::editing::{Brokers, By, File, Replica};
 use super::logins::{Logins, QUOTA_EXCEEDED};
 use super::sources::{MOVE, MOVED, check};
 use super::traffic::ALLOW_ALL;
-use crate::admin::site::run;
-use crate::fixture::{TIMEOUT, publish};
+use crate::fixture::{TIMEOUT, eventually, publish, run};
 
 /// Only the clients of the test may publish, because they have no login.
 const DENY_THE_BRIDGE: &str = "topic readwrite #";
@@ -27,14 +26,14 @@ async fn under_traffic(
     logins: Logins,
     lines: &str,
     conditions: &[&str],
-    steps: impl AsyncFnOnce(&mut Plant, &mut Replica, File),
+    steps: impl AsyncFnOnce(&mut Brokers, &mut Replica, File),
 ) {
     let file = File::with_one_route().with_own_logins().edit(lines);
-    let (mut plant, mut bridge, mut traffic) = Plant::running_with(logins, &file).await;
+    let (mut brokers, mut bridge, mut traffic) = Brokers::running_with(logins, &file).await;
     traffic
-        .during(async || steps(&mut plant, &mut bridge, file).await)
+        .during(async || steps(&mut brokers, &mut bridge, file).await)
         .await;
-    check(&plant, &bridge, &mut traffic).await;
+    check(&brokers, &bridge, &mut traffic).await;
     bridge.until_no_condition(conditions).await;
 }
 
@@ -52,16 +51,16 @@ async fn a_session_is_down(logins: Logins) {
         "source_loss",
         "client_id_taken",
     ];
-    under_traffic(logins, "", &over, async |plant, bridge, _| {
-        plant.close_lines().await;
+    under_traffic(logins, "", &over, async |brokers, bridge, _| {
+        brokers.close_lines().await;
         bridge.until_queued("r", 10).await;
-        plant.close_gate().await;
+        brokers.close_gate().await;
         for kind in ["source_down", "destination_down"] {
             bridge.until_advice(kind, &["check --connect"]).await;
         }
         check_connect(bridge, "refused").await;
-        plant.gate.accept().await;
-        plant.open_lines().await;
+        brokers.gate.accept().await;
+        brokers.open_lines().await;
         check_connect(bridge, "--force-login").await;
         bridge.run("reconnect cloud").await;
     })
@@ -89,8 +88,8 @@ async fn a_queue_is_full(logins: Logins) {
         logins,
         &format!("{limit}: 10"),
         &over,
-        async |plant, bridge, file| {
-            plant.close_lines().await;
+        async |brokers, bridge, file| {
+            brokers.close_lines().await;
             bridge
                 .until_advice("queue_full", &["raise the limits in `queue`"])
                 .await;
@@ -98,7 +97,7 @@ async fn a_queue_is_full(logins: Logins) {
                 .apply(By::Reload, &file.edit(&format!("{limit}: 100000")))
                 .await;
             bridge.until_no_condition(&over).await;
-            plant.open_lines().await;
+            brokers.open_lines().await;
         },
     )
     .await;
@@ -110,8 +109,8 @@ async fn a_destination_is_slow(logins: Logins) {
         logins,
         &format!("{window}: 1"),
         &["queue_growing"],
-        async |plant, bridge, file| {
-            plant.cloud.line.delay(Duration::from_millis(800));
+        async |brokers, bridge, file| {
+            brokers.cloud.line.delay(Duration::from_millis(800));
             bridge
                 .until_advice("queue_growing", &["raise `max_in_flight`"])
                 .await;
@@ -119,7 +118,7 @@ async fn a_destination_is_slow(logins: Logins) {
                 .apply(By::Reload, &file.edit(&format!("{window}: 20")))
                 .await;
             bridge.until_no_condition(&["queue_growing"]).await;
-            plant.cloud.line.delay(Duration::ZERO);
+            brokers.cloud.line.delay(Duration::ZERO);
         },
     )
     .await;
@@ -138,8 +137,8 @@ async fn a_destination_refuses(logins: Logins) {
         "dead_letters",
         "messages_deferred",
     ];
-    under_traffic(logins, &lines, &over, async |plant, bridge, file| {
-        plant.cloud.broker.reload(DENY_THE_BRIDGE).await;
+    under_traffic(logins, &lines, &over, async |brokers, bridge, file| {
+        brokers.cloud.broker.reload(DENY_THE_BRIDGE).await;
         bridge
             .until_advice("dead_letters_full", &["raise the limits in `dead_letters`"])
             .await;
@@ -150,7 +149,7 @@ async fn a_destination_refuses(logins: Logins) {
         bridge
             .until_advice("destination_refusing", &["access rules", "redrive"])
             .await;
-        plant.cloud.broker.reload(ALLOW_ALL).await;
+        brokers.cloud.broker.reload(ALLOW_ALL).await;
         bridge
             .until_no_condition(&["destination_refusing", "messages_deferred"])
             .await;
@@ -173,17 +172,14 @@ async fn a_queue_is_blocked(logins: Logins) {
         second.url()
     );
     let over = ["queue_blocked", "binding_paused"];
-    under_traffic(logins, &lines, &over, async |plant, bridge, _| {
-        publish(plant.source.port(), [RawPublish::new("t/stuck", "x")]).await;
+    under_traffic(logins, &lines, &over, async |brokers, bridge, _| {
+        publish(brokers.source.port(), [RawPublish::new("t/stuck", "x")]).await;
         bridge
             .until_advice("queue_blocked", &["queue give-up"])
             .await;
         bridge.run("bindings pause r/second").await;
         let entry = wait_for("the message is found", TIMEOUT, async || {
-            let found = bridge
-                .ask("find t/stuck --state queued --json")
-                .await
-                .json();
+            let found = bridge.json("find t/stuck --state queued").await;
             let all = found["messages"].as_array()?.iter();
             let mut entries = all.filter_map(|it| it["entry"].as_str());
             entries.find(|it| it.contains("second")).map(str::to_owned)
@@ -191,8 +187,8 @@ async fn a_queue_is_blocked(logins: Logins) {
         bridge.run(&format!("queue give-up {}", entry.await)).await;
         bridge.run("bindings resume r/second").await;
         bridge.until_condition("dead_letters", "r/second").await;
-        let expected = plant.events("cloud/t");
-        wait_until("the other messages arrive", TIMEOUT, || {
+        let expected = brokers.events("cloud/t");
+        eventually("the other messages arrive", || {
             let all = second.publishes().into_iter().map(|it| it.publish);
             let events = all.filter(|it| it.topic == "t/event");
             let arrived: BTreeSet<u64> = events.map(|it| it.text().parse().unwrap()).collect();
@@ -209,8 +205,8 @@ async fn a_client_id_is_taken(logins: Logins) {
         let options = ClientOptions::new(name).user(name, "secret");
         options.resumed(Duration::from_secs(3_600)).manual_acks()
     };
-    under_traffic(logins, "", &["source_down"], async |plant, bridge, _| {
-        let port = plant.gate.port();
+    under_traffic(logins, "", &["source_down"], async |brokers, bridge, _| {
+        let port = brokers.gate.port();
         let take_over = async {
             loop {
                 let mut client = other_client("plant").connect(port).await.unwrap();
@@ -304,8 +300,8 @@ async fn a_move_does_not_end(logins: Logins) {
 /// The client id is changed in place, while messages wait for the old one.
 async fn a_session_is_left_behind(logins: Logins) {
     let over = ["retiring", "removable", "session_left_behind"];
-    under_traffic(logins, "", &over, async |plant, bridge, file| {
-        plant.close_gate().await;
+    under_traffic(logins, "", &over, async |brokers, bridge, file| {
+        brokers.close_gate().await;
         let changed = file.edit("sessions.plant.client_id: next");
         bridge.apply(By::Reload, &changed).await;
         bridge
@@ -314,7 +310,7 @@ async fn a_session_is_left_behind(logins: Logins) {
                 &["add a session with this client id", "from.moved_from"],
             )
             .await;
-        plant.gate.accept().await;
+        brokers.gate.accept().await;
         let advised = changed.edit(
             "sessions.old.url: GATE
              sessions.old.client_id: plant
@@ -391,7 +387,8 @@ async fn a_route_that_cannot_skip_replays_moves_to_a_session_of_its_own() {
     };
     let first = File::with_one_route().with_own_logins();
     let first = first.edit("sessions.plant.protocol: 3.1.1\nsessions.plant.bridge_bit: true");
-    let (plant, mut bridge, mut traffic) = Plant::running_with(Logins::AreClientIds, &first).await;
+    let (brokers, mut bridge, mut traffic) =
+        Brokers::running_with(Logins::AreClientIds, &first).await;
     traffic.send(10).await;
     let steps = async || {
         let file = first.edit(&from("session: plant"));
@@ -416,6 +413,6 @@ async fn a_route_that_cannot_skip_replays_moves_to_a_session_of_its_own() {
         bridge.apply(By::Reload, &file).await;
     };
     traffic.during(steps).await;
-    plant.until_arrived(&["cloud/t"], 0..traffic.sent).await;
+    brokers.until_arrived(&["cloud/t"], 0..traffic.sent).await;
     bridge.until_no_condition(&["replays_unrecognised"]).await;
 }

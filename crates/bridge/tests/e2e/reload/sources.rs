@@ -6,13 +6,12 @@ use std::time::Duration;
 
 use bridge_testkit::{
     ClientOptions, Mosquitto, Postgres, RawPacket, RawPublish, RawSubAck, ScriptedBroker,
-    wait_until,
 };
 
-use super::editing::{By, File, Plant, Replica};
+use super::editing::{Brokers, By, File, Replica};
 use super::logins::Logins;
 use super::traffic::Traffic;
-use crate::fixture::{BRIDGE, TIMEOUT, publish};
+use crate::fixture::{BRIDGE, eventually, publish};
 
 pub(super) const MOVE: &str = "sessions.new.url: SOURCE
     routes.r.from: { session: new, moved_from: plant, topics: [t/#] }";
@@ -22,11 +21,11 @@ const OTHER: &str = "routes.other.from: { session: plant, topics: [u/#] }
     routes.other.bindings.out.session: cloud";
 
 /// Nothing is missing, and new messages arrive once.
-pub(super) async fn check(plant: &Plant, bridge: &Replica, traffic: &mut Traffic) {
-    plant.until_complete(bridge, traffic).await;
+pub(super) async fn check(brokers: &Brokers, bridge: &Replica, traffic: &mut Traffic) {
+    brokers.until_complete(bridge, traffic).await;
     let numbers = traffic.send(20).await;
-    plant.until_complete(bridge, traffic).await;
-    let mut events = plant.events("cloud/t");
+    brokers.until_complete(bridge, traffic).await;
+    let mut events = brokers.events("cloud/t");
     events.retain(|number| numbers.contains(number));
     assert_eq!(events, numbers.collect::<Vec<_>>());
 }
@@ -40,9 +39,9 @@ async fn i33_a_route_moves_with_its_backlog_from_a_session_that_stays_busy() {
     for protocol in ["5", "3.1.1\nevery_session.bridge_bit: true"] {
         let first = File::with_one_route().edit(OTHER);
         let first = first.edit(&format!("every_session.protocol: {protocol}"));
-        let (mut plant, mut bridge, _) = Plant::running(&first).await;
-        let mut traffic = Traffic::to(&plant.source, &["t", "u"]).await;
-        plant.close_gate().await;
+        let (mut brokers, mut bridge, _) = Brokers::running(&first).await;
+        let mut traffic = Traffic::to(&brokers.source, &["t", "u"]).await;
+        brokers.close_gate().await;
         traffic.send(500).await;
         traffic.changing = 2;
         let moved = first.edit(MOVE).edit(MOVED);
@@ -51,13 +50,13 @@ async fn i33_a_route_moves_with_its_backlog_from_a_session_that_stays_busy() {
             bridge.apply(By::Reload, &first.edit(MOVE)).await;
             bridge.refuses(&moved, &["plant"]).await;
             bridge.apply(By::Reload, &first.edit(MOVE)).await;
-            plant.gate.accept().await;
+            brokers.gate.accept().await;
             until_moved(&bridge).await;
             bridge.apply(By::Reload, &moved).await;
         };
         traffic.during(change).await;
-        check(&plant, &bridge, &mut traffic).await;
-        plant.until_arrived(&["cloud/u"], 0..traffic.sent).await;
+        check(&brokers, &bridge, &mut traffic).await;
+        brokers.until_arrived(&["cloud/u"], 0..traffic.sent).await;
     }
 }
 
@@ -65,22 +64,21 @@ async fn i33_a_route_moves_with_its_backlog_from_a_session_that_stays_busy() {
 #[ignore = "long suite: a drained session disconnects after ten quiet seconds"]
 async fn i33_a_drained_session_disconnects_and_a_revert_connects_it_again() {
     let first = File::with_one_route();
-    let (mut plant, mut bridge, mut traffic) = Plant::running(&first).await;
+    let (mut brokers, mut bridge, mut traffic) = Brokers::running(&first).await;
     let change = async || {
         bridge.apply(By::Reload, &first.edit(MOVE)).await;
-        let has_closed = || bridge.process.stderr().contains("session_closed");
-        wait_until("the old session disconnects", TIMEOUT, has_closed).await;
+        bridge.until_logged("session_closed", 1).await;
     };
     traffic.during(change).await;
     // Nobody is called because the old broker is switched off now.
-    plant.close_gate().await;
+    brokers.close_gate().await;
     bridge.until_ready("full").await;
     bridge.until_no_condition(&["source_down"]).await;
-    let (metrics, old) = (bridge.process.metrics().await, [("session", "plant")]);
+    let (metrics, old) = (bridge.metrics().await, [("session", "plant")]);
     assert_eq!(metrics.whole("bridge_session_connected", &old), None);
-    plant.gate.accept().await;
-    check(&plant, &bridge, &mut traffic).await;
-    assert_eq!(super::connects(&plant.source, "plant"), 1);
+    brokers.gate.accept().await;
+    check(&brokers, &bridge, &mut traffic).await;
+    assert_eq!(super::connects(&brokers.source, "plant"), 1);
 
     let back = "routes.r.from: { session: plant, moved_from: new, topics: [t/#] }";
     let revert = async || {
@@ -88,7 +86,7 @@ async fn i33_a_drained_session_disconnects_and_a_revert_connects_it_again() {
         bridge.until_condition("removable", "source new").await;
     };
     traffic.during(revert).await;
-    check(&plant, &bridge, &mut traffic).await;
+    check(&brokers, &bridge, &mut traffic).await;
 }
 
 /// The old broker sends a message each second, long after its backlog has seemed to end.
@@ -97,7 +95,7 @@ async fn i33_a_drained_session_disconnects_and_a_revert_connects_it_again() {
 async fn i36_a_drained_session_stays_connected_while_late_messages_come() {
     let old = ScriptedBroker::accepting().await;
     let first = File::with_one_route().edit(&format!("sessions.plant.url: {}", old.url()));
-    let (plant, mut bridge, _) = Plant::running(&first).await;
+    let (brokers, mut bridge, _) = Brokers::running(&first).await;
     bridge.apply(By::Reload, &first.edit(MOVE)).await;
     until_moved(&bridge).await;
     let mut pace = tokio::time::interval(Duration::from_secs(1));
@@ -106,9 +104,8 @@ async fn i36_a_drained_session_stays_connected_while_late_messages_come() {
         let late = RawPublish::new("t/event", id.to_string()).id(id);
         old.send_packet_to_all(&RawPacket::Publish(late)).await;
     }
-    plant.until_arrived(&["cloud/t"], 1..16).await;
-    let has_closed = || bridge.process.stderr().contains("session_closed");
-    wait_until("the old session disconnects", TIMEOUT, has_closed).await;
+    brokers.until_arrived(&["cloud/t"], 1..16).await;
+    bridge.until_logged("session_closed", 1).await;
 }
 
 /// The old broker is another one, so only the old session can bring the late messages.
@@ -121,24 +118,24 @@ async fn i36_a_moved_route_takes_a_backlog_that_comes_after_its_guessed_end() {
          routes.other.bindings.out: {{ session: cloud, topic: 'other/{{topic}}' }}",
         old.url()
     ));
-    let (plant, mut bridge, _) = Plant::running(&first).await;
+    let (brokers, mut bridge, _) = Brokers::running(&first).await;
     let moved = first.edit("routes.r.from: { session: plant, moved_from: old, topics: [t/#] }");
     bridge.apply(By::Reload, &moved).await;
     bridge.until_condition("removable", "a guess").await;
     let late = Traffic::to(&old, &["t"]).await.send(50).await;
-    plant.until_arrived(&["cloud/t"], late).await;
+    brokers.until_arrived(&["cloud/t"], late).await;
 }
 
 #[tokio::test]
 async fn i33_a_kill_in_the_middle_of_a_move_loses_nothing() {
     let first = File::with_one_route();
-    let (mut plant, mut bridge, mut traffic) = Plant::running(&first).await;
-    plant.close_gate().await;
+    let (mut brokers, mut bridge, mut traffic) = Brokers::running(&first).await;
+    brokers.close_gate().await;
     traffic.send(500).await;
     bridge.apply(By::Reload, &first.edit(MOVE)).await;
-    plant.gate.delay(Duration::from_millis(20));
-    plant.gate.accept().await;
-    plant.until_subscribed("plant", "t/#", false).await;
+    brokers.gate.delay(Duration::from_millis(20));
+    brokers.gate.accept().await;
+    brokers.until_subscribed("plant", "t/#", false).await;
     traffic.send(3).await;
     traffic.changing = 1;
     let change = async || {
@@ -146,7 +143,7 @@ async fn i33_a_kill_in_the_middle_of_a_move_loses_nothing() {
         until_moved(&bridge).await;
     };
     traffic.during(change).await;
-    check(&plant, &bridge, &mut traffic).await;
+    check(&brokers, &bridge, &mut traffic).await;
 }
 
 #[tokio::test]
@@ -154,80 +151,81 @@ async fn i33_the_old_session_stays_subscribed_until_the_new_one_can_connect() {
     for mode in ["persistent", "ephemeral"] {
         let first = File::with_one_route().edit("sessions.plant.url: SOURCE");
         let first = first.edit(&format!("every_session.session_mode: {mode}"));
-        let (mut plant, mut bridge, mut traffic) = Plant::running(&first).await;
-        plant.close_gate().await;
+        let (mut brokers, mut bridge, mut traffic) = Brokers::running(&first).await;
+        brokers.close_gate().await;
         let file = first.edit(MOVE).edit("sessions.new.url: GATE");
         traffic
             .during(async || bridge.apply(By::Reload, &file).await)
             .await;
         bridge.until_condition("retiring", "source plant").await;
-        check(&plant, &bridge, &mut traffic).await;
-        plant.gate.accept().await;
+        check(&brokers, &bridge, &mut traffic).await;
+        brokers.gate.accept().await;
         traffic.during(async || until_moved(&bridge).await).await;
-        check(&plant, &bridge, &mut traffic).await;
+        check(&brokers, &bridge, &mut traffic).await;
     }
 }
 
 #[tokio::test]
 async fn i08_a_value_that_is_cleared_during_a_move_stays_cleared() {
     let first = File::with_one_route();
-    let (mut plant, mut bridge, mut traffic) = Plant::running(&first).await;
-    plant.close_gate().await;
+    let (mut brokers, mut bridge, mut traffic) = Brokers::running(&first).await;
+    brokers.close_gate().await;
     traffic.send(100).await;
     // Unsubscribe for the old session, so that its backlog is sure to end with old values.
     let options = ClientOptions::new("plant").resumed(Duration::from_secs(3600));
-    let old = options.manual_acks().connect(plant.source.port()).await;
+    let old = options.manual_acks().connect(brokers.source.port()).await;
     assert_eq!(old.unwrap().unsubscribe(&["t/#"]).await.unwrap(), [0]);
     bridge.apply(By::Reload, &first.edit(MOVE)).await;
-    plant.until_subscribed("new", "t/#", true).await;
+    brokers.until_subscribed("new", "t/#", true).await;
     traffic.clear_a_value().await;
-    plant
+    brokers
         .until_arrived(&["cloud/t"], traffic.send(1).await)
         .await;
-    plant.gate.accept().await;
+    brokers.gate.accept().await;
     until_moved(&bridge).await;
-    plant.until_complete(&bridge, &traffic).await;
+    brokers.until_complete(&bridge, &traffic).await;
 }
 
+#[cfg(feature = "postgres")]
 #[tokio::test]
 async fn i33_a_start_without_the_database_drops_nothing_of_a_route_that_moves() {
     let mut database = Postgres::start().await;
     let first = File::with_one_route().edit(OTHER).shared(&database);
     let first = first.edit("delete every_session");
-    let (plant, mut bridge, mut traffic) = Plant::running(&first).await;
+    let (brokers, mut bridge, mut traffic) = Brokers::running(&first).await;
     bridge.stop().await;
     database.stop().await;
     traffic.send(200).await;
     bridge.start_with(&first.edit(MOVE)).await;
-    let has_connected = || super::connects(&plant.source, "new") > 0;
-    wait_until("the new session connects", TIMEOUT, has_connected).await;
+    let has_connected = || super::connects(&brokers.source, "new") > 0;
+    eventually("the new session connects", has_connected).await;
     database.restart().await;
     until_moved(&bridge).await;
-    check(&plant, &bridge, &mut traffic).await;
+    check(&brokers, &bridge, &mut traffic).await;
 }
 
 #[tokio::test]
 async fn i33_a_session_that_becomes_ephemeral_gets_what_waited_for_it() {
     for by in [By::Reload, By::Restart] {
         let first = File::with_one_route();
-        let (mut plant, mut bridge, mut traffic) = Plant::running(&first).await;
-        plant.close_gate().await;
+        let (mut brokers, mut bridge, mut traffic) = Brokers::running(&first).await;
+        brokers.close_gate().await;
         traffic.send(300).await;
         bridge
             .apply(by, &first.edit("sessions.plant.session_mode: ephemeral"))
             .await;
-        plant.gate.accept().await;
-        plant.until_complete(&bridge, &traffic).await;
+        brokers.gate.accept().await;
+        brokers.until_complete(&bridge, &traffic).await;
     }
 }
 
 #[tokio::test]
 async fn i33_a_new_client_id_loses_nothing_where_the_broker_goes_by_the_user_name() {
-    let plant = Plant::with_logins(Logins::AreClientIds).await;
+    let brokers = Brokers::with_logins(Logins::AreClientIds).await;
     let first = File::with_one_route().with_own_logins();
-    let mut bridge = plant.replica(&first).await;
+    let mut bridge = brokers.replica(&first).await;
     bridge.until_ready("full").await;
-    let mut traffic = Traffic::to(&plant.source, &["t"]).await;
+    let mut traffic = Traffic::to(&brokers.source, &["t"]).await;
     traffic.send(300).await;
     let file = first.edit("sessions.plant.client_id: next");
     let change = async || {
@@ -235,7 +233,7 @@ async fn i33_a_new_client_id_loses_nothing_where_the_broker_goes_by_the_user_nam
         bridge.until_condition("session_left_behind", "plant").await;
     };
     traffic.during(change).await;
-    check(&plant, &bridge, &mut traffic).await;
+    check(&brokers, &bridge, &mut traffic).await;
     bridge
         .apply(By::Reload, &file.edit("removed: [plant]"))
         .await;
@@ -254,15 +252,15 @@ async fn i33_a_move_loses_nothing_where_the_broker_goes_by_the_user_name() {
 }
 
 async fn move_with_one_login(protocol: &str) {
-    let plant = Plant::with_logins(Logins::AreClientIds).await;
+    let brokers = Brokers::with_logins(Logins::AreClientIds).await;
     let first = File::with_one_route().with_own_logins().edit(&format!(
         "sessions.plant.url: SOURCE
          sessions.plant.username: bridge
          every_session.protocol: {protocol}"
     ));
-    let mut bridge = plant.replica(&first).await;
+    let mut bridge = brokers.replica(&first).await;
     bridge.until_ready("full").await;
-    let mut traffic = Traffic::to(&plant.source, &["t"]).await;
+    let mut traffic = Traffic::to(&brokers.source, &["t"]).await;
     let moving = first.edit(MOVE).edit("sessions.new.username: bridge");
     let path = bridge.write_as("moving.yaml", &moving);
     let said = Command::new(BRIDGE)
@@ -275,21 +273,21 @@ async fn move_with_one_login(protocol: &str) {
     let corrected = first.edit("sessions.plant.client_id: next\nremoved: [plant, new]");
     let change = async || {
         bridge.apply(By::Reload, &moving).await;
-        let has_turns = || super::connects(&plant.source, "bridge") > 4;
-        wait_until("the sessions take turns", TIMEOUT, has_turns).await;
+        let has_turns = || super::connects(&brokers.source, "bridge") > 4;
+        eventually("the sessions take turns", has_turns).await;
         bridge.until_condition("retiring", "another login").await;
         bridge.apply(By::Reload, &corrected).await;
         bridge.until_ready("full").await;
         bridge.run("resync r").await;
     };
     traffic.during(change).await;
-    check(&plant, &bridge, &mut traffic).await;
+    check(&brokers, &bridge, &mut traffic).await;
 }
 
 #[tokio::test]
 async fn i33_a_copy_of_the_data_folder_with_other_ids_leaves_production_alone() {
     let first = File::with_one_route();
-    let (mut plant, mut production, mut traffic) = Plant::with_backlog(&first, 50).await;
+    let (mut brokers, mut production, mut traffic) = Brokers::with_backlog(&first, 50).await;
     production.stop().await;
     let file = first.edit(
         "bridge.id: staging
@@ -297,7 +295,7 @@ async fn i33_a_copy_of_the_data_folder_with_other_ids_leaves_production_alone() 
          sessions.cloud.client_id: staging-up
          sessions.cloud.url: PARTNER",
     );
-    let mut staging = plant.replica(&file).await;
+    let mut staging = brokers.replica(&file).await;
     staging.stop().await;
     let folders = [&production, &staging].map(|it| it.installation.data_dir());
     fs::remove_dir_all(&folders[1]).unwrap();
@@ -309,44 +307,46 @@ async fn i33_a_copy_of_the_data_folder_with_other_ids_leaves_production_alone() 
             .unwrap()
             .success()
     );
-    let connects = super::connects(&plant.source, "plant");
-    plant.open_lines().await;
+    let connects = super::connects(&brokers.source, "plant");
+    brokers.open_lines().await;
     staging.start_with(&file).await;
     staging.until_ready("full").await;
     staging
         .until_condition("queue_orphaned", "r/out@cloud@test")
         .await;
-    plant
+    brokers
         .until_arrived(&["partner/t"], traffic.send(150).await)
         .await;
-    plant.assert_none_arrived("partner/t", 0..50).await;
-    assert_eq!(super::connects(&plant.source, "plant"), connects);
+    brokers.assert_none_arrived("partner/t", 0..50).await;
+    assert_eq!(super::connects(&brokers.source, "plant"), connects);
 
     production.start_with(&first).await;
-    check(&plant, &production, &mut traffic).await;
+    check(&brokers, &production, &mut traffic).await;
 }
 
 #[tokio::test]
 async fn i33_a_dropped_filter_is_unsubscribed_and_its_unrouted_backlog_is_a_condition() {
     let file = File::with_one_route();
     let first = file.edit("routes.r.from: { session: plant, topics: [t/#, u/#] }");
-    let (plant, mut bridge, _) = Plant::running(&first).await;
-    let mut traffic = Traffic::to(&plant.source, &["u", "t"]).await;
+    let (brokers, mut bridge, _) = Brokers::running(&first).await;
+    let mut traffic = Traffic::to(&brokers.source, &["u", "t"]).await;
     bridge.stop().await;
     traffic.send(100).await;
     bridge.start_with(&file).await;
-    plant.until_subscribed("plant", "u/#", false).await;
+    brokers.until_subscribed("plant", "u/#", false).await;
     bridge.until_condition("messages_unrouted", "plant").await;
-    check(&plant, &bridge, &mut traffic).await;
-    plant.assert_none_arrived("cloud/u", 0..traffic.sent).await;
+    check(&brokers, &bridge, &mut traffic).await;
+    brokers
+        .assert_none_arrived("cloud/u", 0..traffic.sent)
+        .await;
 }
 
 #[tokio::test]
 async fn i33_a_retired_route_takes_the_backlog_that_its_narrower_successor_does_not() {
     let first = File::with_one_route().edit("routes.r.from: { session: plant, topics: [+/#] }");
-    let (mut plant, mut bridge, _) = Plant::running(&first).await;
-    let mut traffic = Traffic::to(&plant.source, &["u", "t"]).await;
-    plant.close_gate().await;
+    let (mut brokers, mut bridge, _) = Brokers::running(&first).await;
+    let mut traffic = Traffic::to(&brokers.source, &["u", "t"]).await;
+    brokers.close_gate().await;
     let backlog = traffic.send(200).await;
     let file = first.edit(
         "routes.r.retired: true
@@ -355,7 +355,7 @@ async fn i33_a_retired_route_takes_the_backlog_that_its_narrower_successor_does_
     );
     let change = async || {
         bridge.apply(By::Reload, &file).await;
-        plant.gate.accept().await;
+        brokers.gate.accept().await;
         bridge.until_condition("removable", "binding r/out").await;
         bridge
             .apply(By::Reload, &file.edit("delete routes.r"))
@@ -363,12 +363,13 @@ async fn i33_a_retired_route_takes_the_backlog_that_its_narrower_successor_does_
     };
     traffic.during(change).await;
     // The file says that this message is dropped, so it is no condition.
-    publish(plant.source.port(), [RawPublish::new("v/event", "0")]).await;
-    check(&plant, &bridge, &mut traffic).await;
-    plant.until_arrived(&["cloud/u"], backlog).await;
+    publish(brokers.source.port(), [RawPublish::new("v/event", "0")]).await;
+    check(&brokers, &bridge, &mut traffic).await;
+    brokers.until_arrived(&["cloud/u"], backlog).await;
     bridge.until_no_condition(&["messages_unrouted"]).await;
 }
 
+#[cfg(feature = "postgres")]
 #[tokio::test]
 async fn i33_a_replica_with_an_empty_data_folder_ends_the_filters_of_its_predecessor() {
     let (folder, database) = (tempfile::tempdir().unwrap(), Postgres::start().await);
@@ -380,13 +381,13 @@ async fn i33_a_replica_with_an_empty_data_folder_ends_the_filters_of_its_predece
     let file = File::with_one_route();
     for file in [file.edit(&lease), file.shared(&database)] {
         let first = file.edit("routes.r.from: { session: plant, topics: [t/+] }");
-        let (plant, mut bridge, mut traffic) = Plant::running(&first).await;
+        let (brokers, mut bridge, mut traffic) = Brokers::running(&first).await;
         let change = async || {
             bridge.apply(By::Replacement, &file).await;
-            plant.until_subscribed("plant", "t/+", false).await;
+            brokers.until_subscribed("plant", "t/+", false).await;
         };
         traffic.during(change).await;
-        check(&plant, &bridge, &mut traffic).await;
+        check(&brokers, &bridge, &mut traffic).await;
     }
 }
 
@@ -421,20 +422,14 @@ async fn i33_a_source_whose_broker_refuses_to_unsubscribe_is_not_removable() {
          routes.s.bindings.out.session: cloud",
         strict.url()
     ));
-    let (mut plant, mut bridge, _) = Plant::running(&first).await;
-    plant.close_gate().await;
+    let (mut brokers, mut bridge, _) = Brokers::running(&first).await;
+    brokers.close_gate().await;
     bridge
         .apply(By::Reload, &first.edit(MOVE).edit("routes.s.retired: true"))
         .await;
-    let is_refused = || {
-        bridge
-            .process
-            .stderr()
-            .contains("leftover_subscription_kept")
-    };
-    wait_until("the refusal", TIMEOUT, is_refused).await;
+    bridge.until_logged("leftover_subscription_kept", 1).await;
     // The other source begins only now, so there was time enough for a drain.
-    plant.gate.accept().await;
+    brokers.gate.accept().await;
     until_moved(&bridge).await;
     bridge.until_condition("retiring", "source strict").await;
 }

@@ -6,12 +6,12 @@ use std::ops::Range;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use bridge_testkit::{Mosquitto, Proxy, RawClient, RawPublish, wait_until};
+use bridge_testkit::{Mosquitto, Proxy, RawClient, RawPublish};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use super::logins::{BridgePort, Logins};
-use crate::fixture::{TIMEOUT, publish, subscriber};
+use crate::fixture::{eventually, publish, subscriber};
 
 /// The access rules of a recipient at its start.
 pub(super) const ALLOW_ALL: &str = "pattern readwrite #";
@@ -139,6 +139,6 @@ impl Recipient {
         let before = self.events("barrier").len();
         publish(self.broker.port(), [RawPublish::new("barrier/event", "0")]).await;
         let has_arrived = || self.events("barrier").len() > before;
-        wait_until("the barrier", TIMEOUT, has_arrived).await;
+        eventually("the barrier", has_arrived).await;
     }
 }

@@ -10,13 +10,13 @@ mod store;
 use std::time::Duration;
 
 use bridge_core::{Clock as _, SystemClock};
-use bridge_testkit::{BindingLedger, numbered, wait_for, wait_until};
+use bridge_testkit::{Mosquitto, TestConfig, numbered, wait_for, wait_until};
 use tokio::time::Instant;
 
-use crate::fixture::{TIMEOUT, publish};
-use pair::{Destination, Pair};
-use record::Who;
-use store::{Away, Store};
+use self::pair::{Destination, Pair};
+use self::record::Who;
+use self::store::{Away, Store};
+use crate::fixture::{Bridge, TIMEOUT, assert_says, eventually, publish};
 
 /// A short lease, because tests wait for its end. On a busy machine, a renewal must still be in
 /// time.
@@ -50,9 +50,7 @@ async fn killed_under_load(store: Store) -> Store {
     pair.drained(standby).await;
     // Messages that the killed replica had acknowledged are in its journal. It sends them when it
     // runs again, also on standby.
-    let bridge = pair.bridge_mut(active);
-    bridge.relaunch();
-    bridge.ready().await;
+    pair.bridge_mut(active).start_again().await;
     pair.collector.until(all, TIMEOUT).await;
     let tally = pair.collector.tally();
     assert_eq!((tally.missing(all).len(), tally.damaged()), (0, 0));
@@ -76,6 +74,7 @@ async fn i18_a_standby_delivers_soon_after_the_active_was_killed_with_a_file() {
     killed_under_load(Store::file()).await;
 }
 
+#[cfg(feature = "postgres")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long suite: it waits for a lease to end"]
 async fn i18_a_standby_delivers_soon_after_the_active_was_killed_with_postgresql() {
@@ -97,9 +96,7 @@ async fn a_pair_goes_over_to_another_file_and_rolls_and_nothing_is_lost() {
     for who in [active.other(), active] {
         pair.terminate(who).await;
         pair.until_active(who.other()).await;
-        let bridge = pair.bridge_mut(who);
-        bridge.relaunch();
-        bridge.ready().await;
+        pair.bridge_mut(who).start_again().await;
     }
     feeder.finish().await;
     pair.drained(active.other()).await;
@@ -163,7 +160,7 @@ async fn a_standby_explains_which_requests_it_cannot_serve() {
             "also ask the other replica",
         ),
     ] {
-        let said = pair.command(standby, order).await;
+        let said = pair.bridge(standby).ask(order).await;
         assert!(
             said.code == code && said.all().contains(words),
             "{order}: {}",
@@ -192,11 +189,6 @@ async fn a_queue_that_waits_for_the_lease_is_not_blocked() {
 
 async fn a_pause_holds_for_the_pair(store: Store, ttl: Duration) {
     let mut pair = Pair::with_lease(store, Destination::OfEach, ttl).await;
-    let until_queued = async |pair: &Pair, who| {
-        let has_all = |it: &BindingLedger| it.queued == 100;
-        let (bridge, binding) = (pair.bridge(who), ("all", "out"));
-        BindingLedger::until(bridge, binding, "all are queued", TIMEOUT, has_all).await;
-    };
     // The active replica is told, and stops at once.
     let (first, second) = (pair.active().await, pair.active().await.other());
     let subscribed = some_more(&pair, 0).await;
@@ -204,17 +196,16 @@ async fn a_pause_holds_for_the_pair(store: Store, ttl: Duration) {
     assert_eq!(pair.order(first, "pause").await.status, 200);
     pair.terminate(first).await;
     let all = some_more(&pair, subscribed).await;
-    until_queued(&pair, second).await;
+    pair.bridge(second).queued(100).await;
     assert_eq!(pair.collector.distinct(), subscribed);
     // The standby is told.
-    pair.bridge_mut(first).relaunch();
-    pair.bridge_mut(first).ready().await;
+    pair.bridge_mut(first).start_again().await;
     assert_eq!(pair.order(first, "resume").await.status, 200);
     pair.collector.until(all, TIMEOUT).await;
     assert_eq!(pair.order(first, "pause").await.status, 200);
     pair.until_logged(second, "pause_followed", 3).await;
     some_more(&pair, all).await;
-    until_queued(&pair, second).await;
+    pair.bridge(second).queued(100).await;
     assert_eq!(pair.collector.distinct(), all);
     // A replica that cannot tell the other one says so.
     pair.store.take_away(Away::Gone).await;
@@ -233,6 +224,7 @@ async fn a_pause_holds_whichever_replica_is_told_or_becomes_active_with_a_file()
     a_pause_holds_for_the_pair(Store::file(), LONG_TTL).await;
 }
 
+#[cfg(feature = "postgres")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long suite: the gate has the same with a file"]
 async fn a_pause_holds_whichever_replica_is_told_or_becomes_active_with_postgresql() {
@@ -276,6 +268,7 @@ async fn i18_an_active_that_was_halted_past_its_lease_writes_nothing_more_with_a
     halted_past_its_lease(Store::file()).await;
 }
 
+#[cfg(feature = "postgres")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long suite: it waits for a lease to end"]
 async fn i18_an_active_that_was_halted_past_its_lease_writes_nothing_more_with_postgresql() {
@@ -296,7 +289,7 @@ async fn without_its_store(store: Store, how: Away) {
     pair.store.take_away(how).await;
     wait_until("the active misses it", ttl, || told(&pair)[0] > failed).await;
     pair.store.bring_back(how).await;
-    wait_until("it is there again", TIMEOUT, || {
+    eventually("it is there again", || {
         let [failed, recovered] = told(&pair);
         failed == recovered
     })
@@ -343,12 +336,14 @@ async fn i18_a_file_that_is_away_for_longer_than_the_lease_makes_the_active_step
     without_its_store(Store::file(), Away::Gone).await;
 }
 
+#[cfg(feature = "postgres")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long suite: it waits for a lease to end"]
 async fn i18_a_database_that_is_silent_for_longer_than_the_lease_makes_the_active_step_down() {
     without_its_store(Store::postgres().await, Away::Silent).await;
 }
 
+#[cfg(feature = "postgres")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long suite: it waits for a lease to end"]
 async fn i18_a_database_that_is_gone_for_longer_than_the_lease_makes_the_active_step_down() {
@@ -386,4 +381,16 @@ async fn i18_after_a_graceful_stop_the_standby_takes_over_at_once() {
         ended.elapsed()
     );
     pair.never_two_at_once();
+}
+
+#[tokio::test]
+async fn i16_an_exclusive_session_with_a_suffix_never_connects() {
+    let broker = Mosquitto::start().await;
+    let config = TestConfig::between(broker.url(), broker.url()).topics(&["a/#"]);
+    let config = config
+        .binding("add_prefix: b/")
+        .plant("session_mode: exclusive");
+    let builder = Bridge::builder(&config.plant("client_id_suffix: nonce"));
+    assert_says(&builder.fails_to_start().await, &["client_id_suffix"]);
+    assert!(!broker.log().contains("bridge-plant"), "{}", broker.log());
 }

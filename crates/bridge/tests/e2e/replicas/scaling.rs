@@ -5,13 +5,12 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use bridge_testkit::{
-    BindingLedger, BridgeProcess, Installation, MessageCollector, Mosquitto, Postgres, RawClient,
-    numbered, wait_for,
+    BindingLedger, MessageCollector, Mosquitto, Postgres, RawClient, numbered, wait_for,
 };
 use futures_util::future::join_all;
 
 use super::share_group::on_host;
-use crate::fixture::{TIMEOUT, tested_program};
+use crate::fixture::{Bridge, BridgeBuilder, TIMEOUT};
 
 const CHAPTER: &str = include_str!("../../../../../docs/src/growth.md");
 /// The positions of the files in the chapter.
@@ -21,11 +20,6 @@ const PARTS: usize = 1;
 struct Brokers {
     source: Mosquitto,
     destination: Mosquitto,
-}
-
-struct Replica {
-    bridge: BridgeProcess,
-    _installation: Installation,
 }
 
 impl Brokers {
@@ -62,61 +56,51 @@ impl Brokers {
     }
 }
 
-fn with_monitor(file: &str, port: u16) -> String {
-    format!("{file}monitor: {{ listen: '127.0.0.1:{port}' }}\n")
+/// The route and the binding of both files.
+const TELEMETRY: (&str, &str) = ("telemetry", "cloud");
+
+fn with_monitor(file: &str) -> BridgeBuilder {
+    BridgeBuilder::new(&|port| format!("{file}monitor: {{ listen: '127.0.0.1:{port}' }}\n"))
 }
 
-impl Replica {
-    async fn of_part(file: &str, part: &str) -> Self {
-        let installation = Installation::with(|port| with_monitor(file, port));
-        let bridge = installation.bridge(tested_program()).env("PART", part);
-        Self {
-            bridge: bridge.start().await,
-            _installation: installation,
-        }
-    }
+async fn of_part(file: &str, part: &str) -> Bridge {
+    with_monitor(file)
+        .process(|it| it.env("PART", part))
+        .start()
+        .await
+}
 
-    async fn on_host(file: &str, host: &str) -> Self {
-        let mut monitor_port = 0;
-        let installation = Installation::with(|port| {
-            monitor_port = port;
-            with_monitor(file, port)
-        });
-        let bridge = on_host(host, &installation.config_path()).monitor_port(monitor_port);
-        Self {
-            bridge: bridge.start().await,
-            _installation: installation,
-        }
-    }
+async fn of_host(file: &str, host: &str) -> Bridge {
+    let builder = with_monitor(file).launched_by(&|path| on_host(host, path));
+    builder.start().await
+}
 
-    async fn until(&self, what: &str, condition: impl Fn(&BindingLedger) -> bool) {
-        let binding = ("telemetry", "cloud");
-        BindingLedger::until(&self.bridge, binding, what, 4 * TIMEOUT, condition).await;
-    }
+async fn until_ledger(replica: &Bridge, what: &str, condition: &dyn Fn(&BindingLedger) -> bool) {
+    BindingLedger::until(replica, TELEMETRY, what, 4 * TIMEOUT, condition).await;
+}
 
-    /// Waits until the replica has the lease, and has subscribed.
-    async fn until_active(&self) {
-        wait_for("it is active", TIMEOUT, async || {
-            let ready = self.bridge.get("/readyz?level=full").await.ok()?;
-            (ready.status == 200 && ready.body.contains("role: active")).then_some(())
-        })
-        .await;
-    }
+/// Waits until the replica has the lease, and has subscribed.
+async fn until_active(replica: &Bridge) {
+    wait_for("it is active", TIMEOUT, async || {
+        let ready = replica.get("/readyz?level=full").await.ok()?;
+        (ready.status == 200 && ready.body.contains("role: active")).then_some(())
+    })
+    .await;
 }
 
 #[tokio::test]
 async fn a_group_grows_from_one_replica_to_three_and_each_carries_its_share() {
     let (brokers, database) = tokio::join!(Brokers::start(), Postgres::start());
     let (file, collector) = (brokers.file(GROUP, &database), brokers.collector().await);
-    let mut replicas = vec![Replica::on_host(&file, "edge-0").await];
+    let mut replicas = vec![of_host(&file, "edge-0").await];
     brokers.publish("a", 0..300, 64).await;
     for host in ["edge-1", "edge-2"] {
-        replicas.push(Replica::on_host(&file, host).await);
+        replicas.push(of_host(&file, host).await);
     }
     brokers.publish("a", 300..1_200, 64).await;
     collector.until(1_200, TIMEOUT).await;
     for (replica, share) in replicas.iter().zip([600, 300, 300]) {
-        replica.until("its share", |it| it.delivered == share).await;
+        until_ledger(replica, "its share", &|it| it.delivered == share).await;
     }
     collector.barrier().await;
     assert_eq!(collector.tally().duplicates(), 0);
@@ -129,15 +113,15 @@ async fn divide_the_topics(north_database: &Postgres, south_database: &Postgres)
         let file = brokers.file(PARTS, database);
         file.replace("password_file:", "lease_ttl: 5s, password_file:")
     };
-    let mut active = Replica::of_part(&file(north_database), "north").await;
-    active.until_active().await;
-    let standby = Replica::of_part(&file(north_database), "north").await;
+    let mut active = of_part(&file(north_database), "north").await;
+    until_active(&active).await;
+    let standby = of_part(&file(north_database), "north").await;
     // Each collector needs a broker of its own.
     let other = Mosquitto::builder().max_queued_messages(10_000).terse();
     let other = other.start().await;
     let to_other = file(south_database).replace(&brokers.destination.url(), &other.url());
-    let south = Replica::of_part(&to_other, "south").await;
-    south.until_active().await;
+    let south = of_part(&to_other, "south").await;
+    until_active(&south).await;
     let collectors = [
         brokers.collector().await,
         MessageCollector::start(other.port(), "sensors/#").await,
@@ -153,7 +137,7 @@ async fn divide_the_topics(north_database: &Postgres, south_database: &Postgres)
         (north_database.sql(count).await == "2000").then_some(())
     })
     .await;
-    active.bridge.kill().await;
+    active.kill().await;
     brokers.destination.resume();
     publish(2_000..3_000).await;
     for collector in &collectors {
@@ -161,12 +145,8 @@ async fn divide_the_topics(north_database: &Postgres, south_database: &Postgres)
         collector.barrier().await;
         assert_eq!(collector.tally().out_of_order(), 0);
     }
-    standby
-        .until("it has sent", BindingLedger::is_drained)
-        .await;
-    south
-        .until("only its own", |it| it.delivered == 3_000)
-        .await;
+    until_ledger(&standby, "it has sent", &BindingLedger::is_drained).await;
+    until_ledger(&south, "only its own", &|it| it.delivered == 3_000).await;
     assert_eq!(collectors[1].tally().duplicates(), 0);
 }
 
@@ -232,8 +212,8 @@ const PAYLOAD: usize = 256;
 async fn measure_live(database: &Postgres) -> Duration {
     const BURST: u16 = 200;
     let brokers = Brokers::start().await;
-    let replica = Replica::of_part(&brokers.file(PARTS, database), "live").await;
-    replica.until_active().await;
+    let replica = of_part(&brokers.file(PARTS, database), "live").await;
+    until_active(&replica).await;
     let collector = brokers.collector().await;
     let before = DatabaseUsage::now(database).await;
     for first in (0..u64::from(MEASURED)).step_by(BURST.into()) {
@@ -254,27 +234,25 @@ async fn measure_stored(database: &Postgres, count: u32) -> Duration {
         let file = brokers
             .file(PARTS, database)
             .replace("    bindings:", delivery);
-        let mut replica = Replica::of_part(&file, &part).await;
-        replica.until_active().await;
-        replica.bridge.sigterm();
-        replica.bridge.wait().await;
+        let mut replica = of_part(&file, &part).await;
+        until_active(&replica).await;
+        replica.sigterm();
+        replica.wait().await;
         brokers.publish(&part, 0..each, PAYLOAD).await;
         servers.push((brokers.collector().await, brokers));
         replicas.push(replica);
     }
     let before = DatabaseUsage::now(database).await;
     for replica in &mut replicas {
-        replica.bridge.relaunch();
+        replica.relaunch();
     }
     for (replica, (collector, _)) in replicas.iter().zip(&servers) {
         collector.until(each, 4 * TIMEOUT).await;
-        replica
-            .until("all is sent", BindingLedger::is_drained)
-            .await;
+        until_ledger(replica, "all is sent", &BindingLedger::is_drained).await;
     }
     let load = format!("stored, bridges: {count}");
     let cpu = before.report(database, &load, MEASURED).await;
-    let bridges = cpu_time(replicas.iter().filter_map(|it| it.bridge.pid())) / MEASURED;
+    let bridges = cpu_time(replicas.iter().filter_map(|it| it.pid())) / MEASURED;
     println!("  the bridges: {bridges:.1?} CPU");
     cpu
 }

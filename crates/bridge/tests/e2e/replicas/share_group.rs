@@ -9,12 +9,12 @@ use std::time::Duration;
 
 use bridge_testkit::{
     BindingLedger, BridgeProcess, BridgeProcessBuilder, MessageCollector, Mosquitto, PortLease,
-    RawClient, numbered, wait_until,
+    RawClient, numbered,
 };
 use tempfile::TempDir;
 use tokio::time::Instant;
 
-use crate::fixture::{BRIDGE, TIMEOUT, until_live};
+use crate::fixture::{BRIDGE, TIMEOUT, eventually};
 
 const REPLICAS: usize = 3;
 const MESSAGES: u64 = 30_000;
@@ -83,7 +83,7 @@ impl Replicas {
         for bridge in &mut bridges {
             bridge.ready().await;
             // The log line may appear a moment later.
-            wait_until("it tells its identity", TIMEOUT, || {
+            eventually("it tells its identity", || {
                 bridge.stderr().contains("session_identity")
             })
             .await;
@@ -256,7 +256,7 @@ async fn one_of_three_is_stopped_amid(delivery: &str, queue: &str, queues: bool)
     if !queues {
         // Wait for the live path: otherwise some messages would stay in the folder of the replica.
         for bridge in &replicas.bridges {
-            until_live(bridge, "all/out", 1).await;
+            eventually("it is live", || bridge.stderr().contains("binding_live")).await;
         }
     }
     let collector = MessageCollector::start(broker.port(), "out/#").await;
@@ -314,7 +314,7 @@ async fn replicas_go_over_to_another_file_and_roll_and_nothing_is_lost() {
     let file = file(&broker, "client_id_suffix: nonce");
     let mut replicas = Replicas::start(&file, plain).await;
     for bridge in &replicas.bridges {
-        until_live(bridge, "all/out", 1).await;
+        eventually("it is live", || bridge.stderr().contains("binding_live")).await;
     }
     let collector = MessageCollector::start(broker.port(), "out/#").await;
     let rolled = Cell::new(false);
@@ -339,7 +339,7 @@ async fn replicas_go_over_to_another_file_and_roll_and_nothing_is_lost() {
         let changed = file.replace("out/{topic}", "out/2/{topic}");
         mount(replicas.folder.path(), 2, &changed);
         for bridge in &replicas.bridges {
-            wait_until("it has noticed", TIMEOUT, || {
+            eventually("it has noticed", || {
                 bridge.stderr().contains("config_reloaded")
             })
             .await;

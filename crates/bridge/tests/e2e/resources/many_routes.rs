@@ -2,33 +2,30 @@
 
 use std::fmt::Write as _;
 
-use bridge_testkit::{Installation, Mosquitto, RawPublish, wait_for};
+use bridge_testkit::{Mosquitto, RawPublish, wait_for};
 
-use crate::fixture::{BRIDGE, TIMEOUT, publish, subscriber};
+use crate::fixture::{BridgeBuilder, TIMEOUT, publish, subscriber};
 
 #[tokio::test]
 #[ignore = "long suite: it starts a bridge with a thousand routes"]
 async fn a_thousand_routes_take_their_own_messages_and_have_small_metrics() {
     let (source, destination) = (Mosquitto::start().await, Mosquitto::start().await);
-    let installation = Installation::with(|port| {
-        let mut yaml = format!(
-            "bridge: {{ id: test }}\ndata_dir: data\nmonitor: {{ listen: \"127.0.0.1:{port}\" }}\n\
-             sessions:\n  plant: {{ url: \"{}\", client_id: plant }}\n  \
+
+    let mut yaml = format!(
+        "sessions:\n  plant: {{ url: \"{}\", client_id: plant }}\n  \
              cloud: {{ url: \"{}\", client_id: cloud }}\nroutes:\n",
-            source.url(),
-            destination.url()
-        );
-        for n in 0..1_000 {
-            let _ = writeln!(
-                yaml,
-                "  r{n}:\n    from: {{ session: plant, topics: [\"t/{n}/#\"], except: [\"t/{n}/secret\"] }}\n    \
+        source.url(),
+        destination.url()
+    );
+    for n in 0..1_000 {
+        let _ = writeln!(
+            yaml,
+            "  r{n}:\n    from: {{ session: plant, topics: [\"t/{n}/#\"], except: [\"t/{n}/secret\"] }}\n    \
                  bindings: {{ out: {{ session: cloud, topic: \"t/{{route}}\" }} }}"
-            );
-        }
-        yaml
-    });
-    let process = installation.bridge(BRIDGE).ready_path("/readyz?level=full");
-    let bridge = process.start().await;
+        );
+    }
+    let builder = BridgeBuilder::from_yaml(&yaml);
+    let bridge = builder.ready_at("full").start().await;
     let mut receiver = subscriber(destination.port()).await;
     for (topics, route) in [
         (["t/7/secret", "t/70"], 70),

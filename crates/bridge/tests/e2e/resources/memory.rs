@@ -9,11 +9,11 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bridge_testkit::{
-    ArrivalCounts, BridgeProcess, Installation, MessageCollector, Mosquitto, Postgres, RawProperty,
-    RawPublish, numbered, wait_for,
+    ArrivalCounts, Installation, MessageCollector, Mosquitto, PortLease, Postgres, RawProperty,
+    RawPublish, TestConfig, numbered, wait_for,
 };
 
-use crate::fixture::{publish, said, tested_program};
+use crate::fixture::{BridgeBuilder, Fixture, publish, stdout_of};
 
 const MIB: usize = 1 << 20;
 /// With `topic`, a restarted Mosquitto 2.0.11 drops the messages for the collector until that has connected again.
@@ -52,28 +52,26 @@ impl PeakMemory {
     }
 }
 
-/// A bridge with a small budget, whose destination is away. Route `n` takes the topics below `t/n`.
-struct Gateway {
-    source: Mosquitto,
-    destination: Mosquitto,
-    installation: Installation,
-    bridge: BridgeProcess,
+/// A fixture with a small budget, whose memory is measured and whose destination is away. Route `n` takes
+/// the topics below `t/n`.
+struct Measured {
+    env: Fixture,
     peak: Arc<Mutex<PeakMemory>>,
 }
 
 /// What differs between the configurations of the tests.
 #[derive(Default)]
-struct GatewayOptions<'a> {
+struct Options<'a> {
     more_routes: u64,
     binding: &'a str,
     database: Option<&'a Postgres>,
     /// The bridge reads from an HTTP source at this port.
     http_port: Option<u16>,
-    admin_port: Option<u16>,
+    has_admin: bool,
 }
 
-impl Gateway {
-    async fn start(options: GatewayOptions<'_>) -> Self {
+impl Measured {
+    async fn start(options: Options<'_>) -> Self {
         let source = Mosquitto::builder().terse().start().await;
         let destination = Mosquitto::builder().terse().persistence(true).acl(ALLOWED);
         let mut destination = destination.start().await;
@@ -89,41 +87,33 @@ impl Gateway {
             || format!("url: '{}', client_id: plant", source.url()),
             |port| format!("url: 'http://127.0.0.1:{port}', settle_timeout: 5m"),
         );
-        let admin = options.admin_port.map_or_else(String::new, |port| {
-            format!(
-                "admin: {{ listen: '127.0.0.1:{port}', token: the-token-of-the-tests-of-memory }}"
-            )
-        });
-        let installation = Installation::with(|port| {
-            let mut yaml = format!(
-                "bridge: {{ id: test }}
-data_dir: data
-monitor: {{ listen: '127.0.0.1:{port}' }}
-limits: {{ memory: {} MiB }}
+        let mut yaml = format!(
+            "limits: {{ memory: {} MiB }}
 {store}
-{admin}
 sessions:
   plant: {{ {plant} }}
   cloud: {{ url: '{}', client_id: cloud, reconnect: {{ min: 20ms, max: 200ms }} }}
 routes:
 ",
-                sized(64, 128),
-                destination.url()
-            );
-            for n in 0..=options.more_routes {
-                let from = format!("{{ session: plant, topics: ['t/{n}/#'] }}");
-                let out = format!("{{ session: cloud, {} }}", options.binding);
-                writeln!(
-                    yaml,
-                    "  r{n}: {{ from: {from}, bindings: {{ out: {out} }} }}"
-                )
-                .unwrap();
-            }
-            yaml
-        });
-        let bridge = installation.bridge(tested_program()).start().await;
+            sized(64, 128),
+            destination.url()
+        );
+        for n in 0..=options.more_routes {
+            let from = format!("{{ session: plant, topics: ['t/{n}/#'] }}");
+            let out = format!("{{ session: cloud, {} }}", options.binding);
+            writeln!(
+                yaml,
+                "  r{n}: {{ from: {from}, bindings: {{ out: {out} }} }}"
+            )
+            .unwrap();
+        }
+        let mut builder = BridgeBuilder::from_yaml(&yaml);
+        if options.has_admin {
+            builder = builder.with_admin();
+        }
+        let env = builder.between(source, destination).await;
         let peak = Arc::new(Mutex::new(PeakMemory::default()));
-        peak.lock().unwrap().pid = bridge.pid();
+        peak.lock().unwrap().pid = env.pid();
         let watched = Arc::downgrade(&peak);
         std::thread::spawn(move || {
             while let Some(peak) = watched.upgrade() {
@@ -132,13 +122,7 @@ routes:
                 std::thread::sleep(Duration::from_millis(10));
             }
         });
-        Self {
-            source,
-            destination,
-            installation,
-            bridge,
-            peak,
-        }
+        Self { env, peak }
     }
 
     /// Waits until `condition` is true for the numbers of queued, deferred and dead messages.
@@ -146,7 +130,7 @@ routes:
         wait_for(what, timeout(), async || {
             // The metrics of many routes take the time of the bridge.
             tokio::time::sleep(Duration::from_millis(100)).await;
-            let metrics = self.bridge.metrics().await;
+            let metrics = self.env.metrics().await;
             let sum = |name: &str| metrics.whole(&format!("bridge_{name}"), &[]).unwrap_or(0);
             assert_eq!(sum("dropped_total"), 0);
             let stored = ["queue_depth", "queue_deferred", "dead_letters"].map(sum);
@@ -156,51 +140,44 @@ routes:
     }
 
     async fn queue(&self, count: u64, message: impl Fn(u64) -> RawPublish) {
-        publish(self.source.port(), (0..count).map(message)).await;
+        publish(self.env.source.port(), (0..count).map(message)).await;
         self.until("all are queued", |[queued, ..]| queued == count)
             .await;
     }
 
-    async fn stop(&mut self) {
-        self.bridge.sigterm();
-        assert!(self.bridge.wait().await.success());
-    }
-
     async fn start_again(&mut self) {
-        self.bridge.relaunch();
-        self.peak.lock().unwrap().pid = self.bridge.pid();
-        self.bridge.ready().await;
+        self.env.bridge.relaunch();
+        self.peak.lock().unwrap().pid = self.env.bridge.pid();
+        self.env.bridge.ready().await;
     }
 
     /// Changes the budget of the next start, in MiB, and forgets the memory of earlier runs.
     fn change_budget(&self, from: u64, to: u64) {
-        let (path, text) = (self.installation.config_path(), |mib| {
-            format!("memory: {mib} MiB")
-        });
-        let yaml = std::fs::read_to_string(&path).unwrap();
-        std::fs::write(&path, yaml.replace(&text(from), &text(to))).unwrap();
+        let text = |mib| format!("memory: {mib} MiB");
+        let yaml = self.env.yaml().replace(&text(from), &text(to));
+        std::fs::write(self.env.installation.config_path(), yaml).unwrap();
         *self.peak.lock().unwrap() = PeakMemory::default();
     }
 
     /// Restarts the bridge. The destination returns, and refuses everything.
     async fn destination_refuses(&mut self) -> MessageCollector {
-        self.stop().await;
+        self.env.stop().await;
         let collector = self.destination_returns().await;
-        self.destination.reload(DENIED).await;
+        self.env.destination.reload(DENIED).await;
         self.start_again().await;
         collector
     }
 
     async fn destination_returns(&mut self) -> MessageCollector {
-        self.destination.restart().await;
-        MessageCollector::start(self.destination.port(), "t/#").await
+        self.env.destination.restart().await;
+        MessageCollector::start(self.env.destination.port(), "t/#").await
     }
 
     /// The destination returns, and the bridge is restarted while it sends `count` messages.
     async fn drain(mut self, name: &str, count: u64) -> ArrivalCounts {
         let collector = self.destination_returns().await;
         collector.until(count / 4, timeout()).await;
-        self.stop().await;
+        self.env.stop().await;
         self.start_again().await;
         self.finish(&collector, name, count).await
     }
@@ -214,8 +191,8 @@ routes:
             |[queued, deferred, dead]: [u64; 3]| (queued, deferred + dead) == (0, count);
         let [_, deferred, dead] = self.until("all are refused", is_refused).await;
         assert!(deferred > 0 && dead > 0, "{deferred} and {dead}");
-        self.stop().await;
-        self.destination.reload(ALLOWED).await;
+        self.env.stop().await;
+        self.env.destination.reload(ALLOWED).await;
         self.start_again().await;
         // The restart has room for all deferred messages, so it makes no further dead letters.
         self.until("they are sent", |stored| stored == [0, 0, dead])
@@ -255,8 +232,8 @@ routes:
 #[tokio::test]
 #[ignore = "long suite: it measures memory"]
 async fn an_idle_bridge_returns_the_memory_of_a_backlog() {
-    let mut gateway = Gateway::start(GatewayOptions::default()).await;
-    let pid = gateway.bridge.pid();
+    let mut measured = Measured::start(Options::default()).await;
+    let pid = measured.env.bridge.pid();
     let in_use = || {
         let mut now = PeakMemory {
             pid,
@@ -266,10 +243,10 @@ async fn an_idle_bridge_returns_the_memory_of_a_backlog() {
         now.anonymous
     };
     let before = in_use();
-    gateway.queue(400, |n| numbered("t/0", n, MIB / 4)).await;
-    let collector = gateway.destination_returns().await;
+    measured.queue(400, |n| numbered("t/0", n, MIB / 4)).await;
+    let collector = measured.destination_returns().await;
     collector.until(400, timeout()).await;
-    let burst = gateway.peak.lock().unwrap().anonymous - before;
+    let burst = measured.peak.lock().unwrap().anonymous - before;
     wait_for("less than a third remains", timeout(), async || {
         (in_use().saturating_sub(before) < burst / 3).then_some(())
     })
@@ -279,8 +256,8 @@ async fn an_idle_bridge_returns_the_memory_of_a_backlog() {
 #[tokio::test]
 #[ignore = "long suite: it watches an idle bridge for some seconds"]
 async fn an_idle_bridge_keeps_the_threads_that_watch_its_files_and_its_disk() {
-    let gateway = Gateway::start(GatewayOptions::default()).await;
-    let folder = format!("/proc/{}/task", gateway.bridge.pid().unwrap());
+    let measured = Measured::start(Options::default()).await;
+    let folder = format!("/proc/{}/task", measured.env.bridge.pid().unwrap());
     let watchers = || -> Vec<_> {
         let threads = std::fs::read_dir(&folder).unwrap().flatten();
         let names = threads.map(|thread| thread.path().join("comm"));
@@ -314,13 +291,13 @@ fn unique(number: u64, length: usize) -> RawPublish {
 
 async fn large_messages(database: Option<&Postgres>, name: &str) {
     let count = sized(96, 600);
-    let gateway = Gateway::start(GatewayOptions {
+    let measured = Measured::start(Options {
         database,
-        ..GatewayOptions::default()
+        ..Options::default()
     })
     .await;
-    gateway.queue(count, |n| numbered("t/0", n, MIB)).await;
-    assert_eq!(gateway.drain(name, count).await.out_of_order(), 0);
+    measured.queue(count, |n| numbered("t/0", n, MIB)).await;
+    assert_eq!(measured.drain(name, count).await.out_of_order(), 0);
 }
 
 #[tokio::test]
@@ -329,6 +306,7 @@ async fn a_queue_of_large_messages_is_sent_within_the_budget() {
     large_messages(None, "1 MiB").await;
 }
 
+#[cfg(feature = "postgres")]
 #[tokio::test]
 #[ignore = "long suite: it measures memory"]
 async fn a_queue_of_large_messages_in_postgresql_is_sent_within_the_budget() {
@@ -337,14 +315,14 @@ async fn a_queue_of_large_messages_in_postgresql_is_sent_within_the_budget() {
 
 async fn many_routes(routes: u64, each: u64, size: usize) {
     let more_routes = routes - 1;
-    let gateway = Gateway::start(GatewayOptions {
+    let measured = Measured::start(Options {
         more_routes,
-        ..GatewayOptions::default()
+        ..Options::default()
     })
     .await;
     let message = |n| numbered(&format!("t/{}", n % routes), n, size);
-    gateway.queue(routes * each, message).await;
-    gateway
+    measured.queue(routes * each, message).await;
+    measured
         .drain(&format!("{routes} routes, {size} B"), routes * each)
         .await;
 }
@@ -362,24 +340,19 @@ async fn i34_routes_whose_messages_are_larger_than_their_shares_take_turns() {
 }
 
 async fn deferred_topics(name: &str, count: u64, length: usize) {
-    let mut gateway = Gateway::start(GatewayOptions {
+    let mut measured = Measured::start(Options {
         // A redrive fills only half of the queue.
         binding: "queue: { max_entries: 2000000 }",
-        ..GatewayOptions::default()
+        ..Options::default()
     })
     .await;
-    let collector = gateway.refuse(count, length).await;
+    let collector = measured.refuse(count, length).await;
     let deferred = collector.distinct();
-    gateway.stop().await;
-    let config = gateway.installation.config_path();
-    let redrive = "dead-letters redrive --offline --all --yes --config";
-    said(
-        &gateway.installation,
-        &format!("{redrive} {}", config.display()),
-    )
-    .await;
-    gateway.start_again().await;
-    gateway
+    measured.env.stop().await;
+    let redrive = "dead-letters redrive --offline --all --yes --config FILE";
+    stdout_of(&measured.env.installation, redrive).await;
+    measured.start_again().await;
+    measured
         .finish(
             &collector,
             &format!("{name}, {deferred} of them deferred"),
@@ -398,22 +371,22 @@ async fn refused_topics_beyond_the_budget_become_dead_letters_and_none_is_lost()
 #[ignore = "long suite: it measures memory"]
 async fn topics_that_a_larger_budget_has_deferred_are_sent_within_a_small_one() {
     let (count, budget, large) = (sized(9_000, 1_000_000), sized(64, 128), 32 << 10);
-    let mut gateway = Gateway::start(GatewayOptions {
+    let mut measured = Measured::start(Options {
         binding: "deferred: { window: 2h, retry_interval: 1h }",
-        ..GatewayOptions::default()
+        ..Options::default()
     })
     .await;
-    gateway.queue(count, |n| unique(n, 8)).await;
-    gateway.change_budget(budget, large);
-    let collector = gateway.destination_refuses().await;
-    gateway
+    measured.queue(count, |n| unique(n, 8)).await;
+    measured.change_budget(budget, large);
+    let collector = measured.destination_refuses().await;
+    measured
         .until("all are deferred", |stored| stored == [0, count, 0])
         .await;
-    gateway.stop().await;
-    gateway.change_budget(large, budget);
-    gateway.destination.reload(ALLOWED).await;
-    gateway.start_again().await;
-    gateway
+    measured.env.stop().await;
+    measured.change_budget(large, budget);
+    measured.env.destination.reload(ALLOWED).await;
+    measured.start_again().await;
+    measured
         .finish(&collector, "deferred topics at a restart", count)
         .await;
 }
@@ -422,24 +395,25 @@ async fn topics_that_a_larger_budget_has_deferred_are_sent_within_a_small_one() 
 #[ignore = "long suite: it measures memory"]
 async fn i34_large_dead_letters_of_many_routes_are_listed_within_the_budget() {
     let routes = sized(80, 300);
-    let admin = bridge_testkit::PortLease::take();
-    let gateway = Gateway::start(GatewayOptions {
+    let measured = Measured::start(Options {
         more_routes: routes - 1,
         binding: "queue: { max_age: 1s }, on_expired: dead_letter",
-        admin_port: Some(admin.port()),
-        ..GatewayOptions::default()
+        has_admin: true,
+        ..Options::default()
     })
     .await;
     let messages = (0..routes).map(|n| numbered(&format!("t/{n}"), n, MIB));
-    publish(gateway.source.port(), messages).await;
-    gateway
+    publish(measured.env.source.port(), messages).await;
+    measured
         .until("all have expired", |stored| stored == [0, 0, routes])
         .await;
-    let config = gateway.installation.config_path();
-    let list = format!("dead-letters list --config {}", config.display());
-    let listed = said(&gateway.installation, &list).await;
+    let listed = stdout_of(
+        &measured.env.installation,
+        "dead-letters list --config FILE",
+    )
+    .await;
     assert!(listed.contains(&format!("t/{}", routes - 1)), "{listed}");
-    gateway.report("a list of dead letters", routes);
+    measured.report("a list of dead letters", routes);
 }
 
 #[tokio::test]
@@ -447,28 +421,29 @@ async fn i34_large_dead_letters_of_many_routes_are_listed_within_the_budget() {
 async fn i34_messages_of_qos_0_and_2_stay_within_the_budget() {
     let count = sized(400, 3_000);
     for qos in [0, 2] {
-        let gateway = Gateway::start(GatewayOptions::default()).await;
+        let measured = Measured::start(Options::default()).await;
         let message = |n| RawPublish {
             qos,
             ..numbered("t/0", n, 200_000)
         };
-        gateway.queue(count, message).await;
-        gateway.report(&format!("QoS {qos}, 200 kB"), count);
+        measured.queue(count, message).await;
+        measured.report(&format!("QoS {qos}, 200 kB"), count);
     }
 }
 
+#[cfg(feature = "postgres")]
 #[tokio::test]
 #[ignore = "long suite: it measures memory"]
 async fn refused_topics_in_postgresql_stay_within_the_budget() {
     let (database, count) = (Postgres::start().await, sized(400, 200_000));
-    let mut gateway = Gateway::start(GatewayOptions {
+    let mut measured = Measured::start(Options {
         database: Some(&database),
-        ..GatewayOptions::default()
+        ..Options::default()
     })
     .await;
     let length = usize::try_from(sized(30_000, 8)).unwrap();
-    gateway.refuse(count, length).await;
-    gateway.report("refused topics, PostgreSQL", count);
+    measured.refuse(count, length).await;
+    measured.report("refused topics, PostgreSQL", count);
 }
 
 #[tokio::test]
@@ -477,19 +452,22 @@ async fn i34_long_topics_count_with_their_length() {
     deferred_topics("refused topics of 30 kB", sized(900, 5_000), 30_000).await;
 }
 
+#[cfg(feature = "postgres")]
 #[tokio::test]
 #[ignore = "long suite: it measures memory"]
 async fn i34_the_retained_topics_of_a_shared_queue_stay_within_the_budget() {
     let (count, database) = (sized(1_300, 200_000), Postgres::start().await);
     let length = usize::try_from(sized(30_000, 1_000)).unwrap();
     let database = Some(&database);
-    let gateway = Gateway::start(GatewayOptions {
+    let measured = Measured::start(Options {
         database,
-        ..GatewayOptions::default()
+        ..Options::default()
     })
     .await;
-    gateway.queue(count, |n| unique(n, length).retained()).await;
-    gateway.drain("retained topics, PostgreSQL", count).await;
+    measured
+        .queue(count, |n| unique(n, length).retained())
+        .await;
+    measured.drain("retained topics, PostgreSQL", count).await;
 }
 
 /// A message with 100 kB of empty user properties.
@@ -504,41 +482,41 @@ fn with_empty_properties(number: u64) -> RawPublish {
 #[ignore = "long suite: it measures memory"]
 async fn empty_user_properties_take_no_more_memory_than_they_count() {
     let count = sized(80, 500);
-    let gateway = Gateway::start(GatewayOptions::default()).await;
-    gateway.queue(count, with_empty_properties).await;
-    gateway.drain("empty properties", count).await;
+    let measured = Measured::start(Options::default()).await;
+    measured.queue(count, with_empty_properties).await;
+    measured.drain("empty properties", count).await;
 }
 
 #[tokio::test]
 #[ignore = "long suite: it measures memory"]
 async fn max_bytes_counts_empty_user_properties() {
     let binding = "queue: { max_bytes: 1 MiB }";
-    let mut gateway = Gateway::start(GatewayOptions {
+    let mut measured = Measured::start(Options {
         binding,
-        ..GatewayOptions::default()
+        ..Options::default()
     })
     .await;
-    publish(gateway.source.port(), (0..20).map(with_empty_properties)).await;
+    publish(
+        measured.env.source.port(),
+        (0..20).map(with_empty_properties),
+    )
+    .await;
     // Each takes 160 kB in the journal. After a restart, the sizes come from its records.
     for _ in 0..2 {
         wait_for("the queue is full", timeout(), async || {
-            gateway.bridge.stderr().contains("queue_full").then_some(())
+            measured.env.stderr().contains("queue_full").then_some(())
         })
         .await;
-        gateway
+        measured
             .until("six are queued", |[queued, ..]| queued == 6)
             .await;
-        let bytes = gateway
-            .bridge
-            .metrics()
-            .await
-            .whole("bridge_queue_bytes", &[]);
+        let bytes = measured.env.metric("bridge_queue_bytes", &[]).await;
         assert!((960_000..1 << 20).contains(&bytes.unwrap()), "{bytes:?}");
-        gateway.bridge.kill().await;
-        gateway.start_again().await;
+        measured.env.bridge.kill().await;
+        measured.start_again().await;
     }
-    let collector = gateway.destination_returns().await;
-    gateway.finish(&collector, "max_bytes", 20).await;
+    let collector = measured.destination_returns().await;
+    measured.finish(&collector, "max_bytes", 20).await;
 }
 
 #[cfg(feature = "http")]
@@ -548,11 +526,11 @@ async fn i34_many_large_request_bodies_at_once_wait_for_memory() {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     use tokio::net::TcpStream;
 
-    let (count, port) = (sized(100, 400), bridge_testkit::PortLease::take());
+    let (count, port) = (sized(100, 400), PortLease::take());
     let http_port = Some(port.port());
-    let gateway = Gateway::start(GatewayOptions {
+    let measured = Measured::start(Options {
         http_port,
-        ..GatewayOptions::default()
+        ..Options::default()
     })
     .await;
     let listens = async || TcpStream::connect(("127.0.0.1", port.port())).await.ok();
@@ -572,17 +550,16 @@ async fn i34_many_large_request_bodies_at_once_wait_for_memory() {
     for response in requests.join_all().await {
         assert_eq!(&response.unwrap(), b"HTTP/1.1 202");
     }
-    gateway.drain("request bodies", count).await;
+    measured.drain("request bodies", count).await;
 }
 
 #[tokio::test]
 async fn i34_check_says_how_many_messages_the_memory_lets_wait() {
-    let config = || bridge_testkit::TestConfig::between("mqtt://a", "mqtt://b");
+    let config = || TestConfig::between("mqtt://a", "mqtt://b");
     for (memory, is_limit) in [("64 MiB", true), ("1 GiB", false)] {
         let limits = format!("limits: {{ memory: {memory} }}");
         let installation = Installation::new(&config().top(limits));
-        let check = format!("check {}", installation.config_path().display());
-        let answer = said(&installation, &check).await;
+        let answer = stdout_of(&installation, "check FILE").await;
         assert_eq!(
             answer.contains("lets 516096 messages wait"),
             is_limit,

@@ -2,22 +2,22 @@
 
 use bridge_testkit::systems::HttpApp;
 use bridge_testkit::{
-    CutMode, Mosquitto, MosquittoBuilder, Proxy, RawConnAck, RawPacket, RawProperty, RawPublish,
-    RawSubAck, ScriptedBroker, wait_for, wait_until,
+    Mosquitto, MosquittoBuilder, Proxy, RawConnAck, RawPacket, RawProperty, RawPublish, RawSubAck,
+    ScriptedBroker, wait_for,
 };
 
-use super::values::{PROTOCOLS, Rig, mqtt, retain, until_same_values, values};
-use crate::fixture::{TIMEOUT, publish, subscriber};
+use super::{PROTOCOLS, mqtt, retain, start_bridge, until_same_values};
+use crate::fixture::{Bridge, TIMEOUT, eventually, publish, subscriber, take_down, values};
 
 const ALL: &str =
     "all: { from: { session: plant, topics: ['v/#'] }, bindings: { out: { session: cloud } } }";
 
-async fn start(plant: &str, cloud: &Mosquitto, route: &str) -> Rig {
+async fn start(plant: &str, cloud: &Mosquitto, route: &str) -> Bridge {
     let sessions = [
         mqtt("plant", plant, PROTOCOLS[0]),
         mqtt("cloud", &cloud.url(), PROTOCOLS[0]),
     ];
-    Rig::start(&sessions, &[route]).await
+    start_bridge(&sessions, &[route]).await
 }
 
 async fn until_values(cloud: &Mosquitto, count: usize) {
@@ -32,7 +32,7 @@ async fn beside_a_webhook(
     plant: &Mosquitto,
     session: &str,
     filter: &str,
-) -> (Rig, Mosquitto, HttpApp) {
+) -> (Bridge, Mosquitto, HttpApp) {
     let (cloud, app) = tokio::join!(Mosquitto::start(), HttpApp::start());
     retain(plant.port(), "v", 50, "1").await;
     let sessions = [
@@ -44,9 +44,9 @@ async fn beside_a_webhook(
     let events = all.replace("all", "events").replace("cloud", "app");
     let events = events.replace("] }", "], retained_replays: skip }");
     let all = all.replace("bindings:", "steps: [{ on_change: {} }], bindings:");
-    let rig = Rig::start(&sessions, &[&all, &events]).await;
-    rig.delivers("all", 50).await;
-    (rig, cloud, app)
+    let bridge = start_bridge(&sessions, &[&all, &events]).await;
+    bridge.delivers("all", 50).await;
+    (bridge, cloud, app)
 }
 
 async fn restores_without_a_webhook(broker: MosquittoBuilder, session: &str, filter: &str) {
@@ -55,13 +55,14 @@ async fn restores_without_a_webhook(broker: MosquittoBuilder, session: &str, fil
     cloud.restart().await;
     until_values(&cloud, 50).await;
     publish(plant.port(), [RawPublish::new("v/0", "2").retained()]).await;
-    wait_until("the live value arrives", TIMEOUT, || {
+    eventually("the live value arrives", || {
         app.accepted().iter().any(|(_, body)| *body == "2")
     })
     .await;
     assert_eq!(app.accepted().len(), 1, "{session} {filter}");
 }
 
+#[cfg(feature = "http")]
 #[tokio::test]
 async fn i36_a_restore_passes_on_change_and_calls_no_webhook_whatever_the_source_announces() {
     let aliases = Mosquitto::builder().config_line("max_topic_alias 20");
@@ -71,6 +72,7 @@ async fn i36_a_restore_passes_on_change_and_calls_no_webhook_whatever_the_source
     restores_without_a_webhook(Mosquitto::builder(), PROTOCOLS[1], "#").await;
 }
 
+#[cfg(feature = "http")]
 #[tokio::test]
 #[ignore = "long suite: it needs a newer Mosquitto"]
 async fn i36_a_restore_from_conda_mosquitto_passes_on_change_and_calls_no_webhook() {
@@ -80,6 +82,7 @@ async fn i36_a_restore_from_conda_mosquitto_passes_on_change_and_calls_no_webhoo
     restores_without_a_webhook(broker, PROTOCOLS[0], "#").await;
 }
 
+#[cfg(feature = "http")]
 #[tokio::test]
 async fn i32_where_replays_look_live_the_values_cross_and_the_bridge_says_what_it_cannot_do() {
     for (broker, session) in [
@@ -88,14 +91,14 @@ async fn i32_where_replays_look_live_the_values_cross_and_the_bridge_says_what_i
         (Mosquitto::builder(), "limits: { max_filters: 2 }"),
     ] {
         let plant = broker.stock().start().await;
-        let (rig, mut cloud, _app) = beside_a_webhook(&plant, session, "v/#").await;
+        let (bridge, mut cloud, _app) = beside_a_webhook(&plant, session, "v/#").await;
         until_values(&cloud, 50).await;
         cloud.restart().await;
-        rig.logs("retained_not_restored", 1).await;
-        assert!(!rig.bridge.stderr().contains("retained_restored"));
-        let status = rig.ask("status").await.all();
+        bridge.until_logged("retained_not_restored", 1).await;
+        assert!(!bridge.stderr().contains("retained_restored"));
+        let status = bridge.ask("status").await.all();
         assert!(status.contains("with its own login"), "{status}");
-        assert_eq!(rig.ask("resync all").await.code, 1);
+        assert_eq!(bridge.ask("resync all").await.code, 1);
     }
 }
 
@@ -109,15 +112,15 @@ async fn a_fetch_brings_exactly_the_values_of_the_filters() {
         all.map(|it| RawPublish::new(*it, "1").retained()),
     )
     .await;
-    let rig = start(
+    let bridge = start(
         &plant.url(),
         &cloud,
         &ALL.replace("'v/#'", "'v/#', '+/a', one, '/#'"),
     )
     .await;
-    rig.delivers("all", 7).await;
+    bridge.delivers("all", 7).await;
     assert!(values(cloud.port()).await.keys().eq(wanted));
-    assert!(!rig.ask("status").await.all().contains("no route takes"));
+    assert!(!bridge.ask("status").await.all().contains("no route takes"));
 }
 
 #[tokio::test]
@@ -128,7 +131,7 @@ async fn the_values_of_a_new_route_cost_no_live_message_at_a_stock_source() {
             tokio::join!(broker.stock().start(), Mosquitto::builder().terse().start());
         retain(plant.port(), "v", 3_000, "1").await;
         let line = Proxy::start(plant.port()).await;
-        let rig = start(
+        let bridge = start(
             &line.url(),
             &cloud,
             &ALL.replace("all", "live").replace("v/#", "live"),
@@ -136,7 +139,7 @@ async fn the_values_of_a_new_route_cost_no_live_message_at_a_stock_source() {
         .await;
         line.delay(std::time::Duration::from_millis(20));
         let mut receiver = subscriber(cloud.port()).await;
-        rig.installation.edit(|file| format!("{file}  {ALL}\n"));
+        bridge.installation.edit(|file| format!("{file}  {ALL}\n"));
         let traffic = async {
             let (mut sent, mut arrived, mut fetched) = (0, 0, 0);
             while fetched < 3_000 || arrived < sent {
@@ -151,7 +154,7 @@ async fn the_values_of_a_new_route_cost_no_live_message_at_a_stock_source() {
                 }
             }
         };
-        tokio::join!(rig.ask("reload"), traffic);
+        tokio::join!(bridge.ask("reload"), traffic);
         assert!(!plant.log().contains("being dropped"));
     }
 }
@@ -163,11 +166,11 @@ async fn i29_a_slow_fetch_is_reported_and_one_reconnect_gets_what_the_source_has
     retain(plant.port(), "v", 50, &"x".repeat(1_000)).await;
     let line = Proxy::start(plant.port()).await;
     line.bandwidth(Some(80_000));
-    let rig = start(&line.url(), &cloud, ALL).await;
-    wait_until("it reconnects", TIMEOUT, || line.connections() == 2).await;
-    assert!(rig.bridge.stderr().contains("retained_fetch_slow"));
+    let bridge = start(&line.url(), &cloud, ALL).await;
+    eventually("it reconnects", || line.connections() == 2).await;
+    assert!(bridge.stderr().contains("retained_fetch_slow"));
     publish(plant.port(), [RawPublish::new("v/live", "x")]).await;
-    rig.delivers("all", 51).await;
+    bridge.delivers("all", 51).await;
     assert_eq!(line.connections(), 2);
 }
 
@@ -183,15 +186,17 @@ async fn i08_an_older_message_in_the_full_queue_of_the_source_does_not_replace_a
         mqtt("plant", &line.url(), "receive_maximum: 20"),
         mqtt("cloud", &cloud.url(), PROTOCOLS[0]),
     ];
-    let mut rig = Rig::start(&sessions, &[ALL]).await;
-    rig.stop().await;
+    let mut bridge = start_bridge(&sessions, &[ALL]).await;
+    bridge.stop().await;
     let changes =
         (0..1_100).map(|n| RawPublish::new(format!("v/{}", n % 5), n.to_string()).retained());
     publish(plant.port(), changes).await;
     cloud.restart().await;
     line.delay(std::time::Duration::from_millis(15));
-    rig.start_again().await;
-    rig.until("all", |it| it.delivered >= 1_000).await;
+    bridge.start_again().await;
+    bridge
+        .until("they are delivered", |it| it.delivered >= 1_000)
+        .await;
     until_same_values(cloud.port(), plant.port()).await;
 }
 
@@ -201,20 +206,19 @@ async fn a_fetch_that_a_cut_or_a_kill_interrupts_is_repeated_and_leaves_no_subsc
         let (plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
         let mut line = Proxy::start(plant.port()).await;
         retain(plant.port(), "v", 200, &"x".repeat(500)).await;
-        let mut rig = start(&line.url(), &cloud, &ALL.replace("'v/#'", "w")).await;
+        let mut bridge = start(&line.url(), &cloud, &ALL.replace("'v/#'", "w")).await;
         line.refuse().await;
         line.cut_after(30_000);
-        rig.installation
-            .edit(|file| file.replace("[w]", "[w, 'v/#']"));
-        rig.bridge.sighup();
-        wait_until("the line is cut", TIMEOUT, || !line.will_cut()).await;
+        bridge.replace("[w]", "[w, 'v/#']");
+        bridge.sighup();
+        eventually("the line is cut", || !line.will_cut()).await;
         if is_killed {
-            rig.bridge.kill().await;
-            rig.bridge.relaunch();
+            bridge.kill().await;
+            bridge.relaunch();
         }
         line.accept().await;
         until_values(&cloud, 200).await;
-        assert_eq!(rig.ask("resync all").await.code, 0);
+        assert_eq!(bridge.ask("resync all").await.code, 0);
         publish(plant.port(), [RawPublish::new("v/last", "x").retained()]).await;
         until_values(&cloud, 201).await;
         let is_copy = |it: &&str| it.contains("PUBLISH to plant") && it.contains("v/last");
@@ -275,11 +279,11 @@ async fn i36_a_fetch_that_is_denied_silently_or_by_closing_costs_neither_values_
         [(Some(0), false, 1), (Some(0x87), true, 4), (None, true, 10)]
     {
         let (plant, cloud) = tokio::join!(denying_broker(code, closes), Mosquitto::start());
-        let rig = start(&plant.url(), &cloud, ALL).await;
+        let bridge = start(&plant.url(), &cloud, ALL).await;
         until_values(&cloud, 2).await;
-        assert_eq!(rig.ask("resync all --json").await.json()["values"], 1);
+        assert_eq!(bridge.json("resync all").await["values"], 1);
         assert_eq!(plant.connections(), connections, "{code:?}");
-        assert!(!rig.bridge.stderr().contains("subscription_refused"));
+        assert!(!bridge.stderr().contains("subscription_refused"));
     }
 }
 
@@ -293,14 +297,13 @@ async fn i36_a_destination_that_only_seems_to_have_lost_its_values_gets_them_onc
         mqtt("plant", &plant.url(), PROTOCOLS[0]),
         mqtt("cloud", &line.url(), forgetful),
     ];
-    let rig = Rig::start(&sessions, &[ALL]).await;
-    rig.delivers("all", 20).await;
-    line.refuse().await;
-    line.cut(CutMode::Reset);
-    rig.logs("session_connect_failed", 1).await;
+    let bridge = start_bridge(&sessions, &[ALL]).await;
+    bridge.delivers("all", 20).await;
+    take_down(&mut line).await;
+    bridge.until_logged("session_connect_failed", 1).await;
     publish(plant.port(), [RawPublish::new("v/live", "x")]).await;
     line.accept().await;
-    rig.delivers("all", 41).await;
+    bridge.delivers("all", 41).await;
     until_values(&cloud, 20).await;
 }
 
@@ -317,14 +320,13 @@ async fn i36_without_restore_retained_a_missing_session_sends_no_values_and_resy
             "protocol: 3.1.1, session_mode: ephemeral, restore_retained: false",
         ),
     ];
-    let rig = Rig::start(&sessions, &[ALL]).await;
-    rig.delivers("all", 20).await;
-    line.refuse().await;
-    line.cut(CutMode::Reset);
-    rig.logs("session_connect_failed", 1).await;
+    let bridge = start_bridge(&sessions, &[ALL]).await;
+    bridge.delivers("all", 20).await;
+    take_down(&mut line).await;
+    bridge.until_logged("session_connect_failed", 1).await;
     line.accept().await;
     publish(plant.port(), [RawPublish::new("v/live", "x")]).await;
-    rig.delivers("all", 21).await;
-    assert_eq!(rig.ask("resync all").await.code, 0);
-    rig.delivers("all", 41).await;
+    bridge.delivers("all", 21).await;
+    assert_eq!(bridge.ask("resync all").await.code, 0);
+    bridge.delivers("all", 41).await;
 }

@@ -1,10 +1,11 @@
 //! Retained messages at brokers that handle a SUBSCRIBE differently from Mosquitto.
 
 use bridge_testkit::{
-    Aedes, ClientOptions, CutMode, Mosquitto, ProtocolLevel, Proxy, Rabbitmq, RawPublish,
+    Aedes, ClientOptions, Mosquitto, ProtocolLevel, Proxy, Rabbitmq, RawPublish, wait_for,
 };
 
-use super::values::{PROTOCOLS, Rig, mqtt, retain, values};
+use super::{PROTOCOLS, mqtt, retain, start_bridge};
+use crate::fixture::{Bridge, TIMEOUT, subscriber, take_down, values};
 
 const ALL: &str =
     "all: { from: { session: plant, topics: ['v/#'] }, bindings: { out: { session: cloud } } }";
@@ -14,7 +15,7 @@ fn both() -> String {
 }
 
 /// Publishes with MQTT 3.1.1, one message after the other.
-async fn publish(port: u16, messages: impl IntoIterator<Item = RawPublish>) {
+async fn publish_311(port: u16, messages: impl IntoIterator<Item = RawPublish>) {
     let client = ClientOptions::new("device").protocol(ProtocolLevel::V311);
     let mut client = client.connect(port).await.unwrap();
     client.publish_all(messages, 1).await.expect_all_accepted();
@@ -25,17 +26,12 @@ fn retained(count: usize, payload: &'static str) -> impl Iterator<Item = RawPubl
     (0..count).map(move |n| RawPublish::new(format!("v/{n}"), payload).retained())
 }
 
-async fn start(port: u16, protocol: &str, cloud: &Mosquitto, route: &str) -> Rig {
+async fn start(port: u16, protocol: &str, cloud: &Mosquitto, route: &str) -> Bridge {
     let sessions = [
         mqtt("plant", &format!("mqtt://127.0.0.1:{port}"), protocol),
         mqtt("cloud", &cloud.url(), PROTOCOLS[0]),
     ];
-    Rig::start(&sessions, &[route]).await
-}
-
-async fn resync(rig: &Rig) {
-    let said = rig.ask("resync all").await;
-    assert_eq!(said.code, 0, "{}", said.all());
+    start_bridge(&sessions, &[route]).await
 }
 
 /// RabbitMQ keeps a subscription for each QoS with which a filter was named.
@@ -43,15 +39,15 @@ async fn resync(rig: &Rig) {
 #[ignore = "long suite: it needs RabbitMQ with MQTT"]
 async fn after_a_resync_rabbitmq_sends_each_live_message_once() {
     let (plant, cloud) = tokio::join!(Rabbitmq::start(), Mosquitto::start());
-    let rig = start(plant.port(), PROTOCOLS[1], &cloud, ALL).await;
-    resync(&rig).await;
+    let bridge = start(plant.port(), PROTOCOLS[1], &cloud, ALL).await;
+    bridge.run("resync all").await;
     let live = (0..50).map(|n| RawPublish::new("v/live", n.to_string()));
     let last = RawPublish::new("v/last", "x");
-    let mut at_cloud = crate::fixture::subscriber(cloud.port()).await;
-    publish(plant.port(), live.chain([last])).await;
-    let arrived = at_cloud.collect(51, crate::fixture::TIMEOUT).await.unwrap();
+    let mut at_cloud = subscriber(cloud.port()).await;
+    publish_311(plant.port(), live.chain([last])).await;
+    let arrived = at_cloud.collect(51, TIMEOUT).await.unwrap();
     assert_eq!(arrived[50].topic, "v/last");
-    rig.delivers("all", 51).await;
+    bridge.delivers("all", 51).await;
 }
 
 #[tokio::test]
@@ -60,11 +56,11 @@ async fn i28_a_resync_at_aedes_ends_and_keeps_the_connection() {
     for protocol in [PROTOCOLS[1], PROTOCOLS[2]] {
         let (plant, cloud) = tokio::join!(Aedes::denying("denied"), Mosquitto::start());
         let line = Proxy::start(plant.port()).await;
-        publish(plant.port(), retained(20, "1")).await;
-        let rig = start(line.port(), protocol, &cloud, ALL).await;
-        rig.delivers("all", 20).await;
-        resync(&rig).await;
-        rig.delivers("all", 40).await;
+        publish_311(plant.port(), retained(20, "1")).await;
+        let bridge = start(line.port(), protocol, &cloud, ALL).await;
+        bridge.delivers("all", 20).await;
+        bridge.run("resync all").await;
+        bridge.delivers("all", 40).await;
         assert_eq!(line.connections(), 1, "{protocol}");
     }
 }
@@ -73,18 +69,16 @@ async fn i28_a_resync_at_aedes_ends_and_keeps_the_connection() {
 #[ignore = "long suite: it needs aedes"]
 async fn after_a_restart_old_values_of_aedes_do_not_replace_newer_ones_at_the_other_broker() {
     let (plant, cloud) = tokio::join!(Aedes::denying("denied"), Mosquitto::start());
-    publish(plant.port(), retained(20, "old")).await;
-    let mut rig = start(plant.port(), PROTOCOLS[2], &cloud, &both()).await;
-    rig.delivers("all", 20).await;
-    rig.stop().await;
+    publish_311(plant.port(), retained(20, "old")).await;
+    let mut bridge = start(plant.port(), PROTOCOLS[2], &cloud, &both()).await;
+    bridge.delivers("all", 20).await;
+    bridge.stop().await;
     retain(cloud.port(), "v", 1, "new").await;
-    rig.start_again().await;
-    publish(plant.port(), [RawPublish::new("v/last", "x").retained()]).await;
-    bridge_testkit::wait_for(
-        "the last one arrives",
-        crate::fixture::TIMEOUT,
-        async || values(cloud.port()).await.remove("v/last"),
-    )
+    bridge.start_again().await;
+    publish_311(plant.port(), [RawPublish::new("v/last", "x").retained()]).await;
+    wait_for("the last one arrives", TIMEOUT, async || {
+        values(cloud.port()).await.remove("v/last")
+    })
     .await;
     assert_eq!(values(cloud.port()).await["v/0"], "new");
 }
@@ -96,18 +90,17 @@ async fn a_route_that_skips_replays_gets_the_retained_messages_that_aedes_has_qu
     let (plant, cloud) = tokio::join!(Aedes::denying("denied"), Mosquitto::start());
     let mut line = Proxy::start(plant.port()).await;
     let route = ALL.replace("] }", "], retained_replays: skip }");
-    let mut rig = start(line.port(), PROTOCOLS[1], &cloud, &route).await;
-    rig.stop().await;
-    publish(plant.port(), retained(5, "stopped")).await;
-    rig.start_again().await;
-    rig.delivers("all", 5).await;
+    let mut bridge = start(line.port(), PROTOCOLS[1], &cloud, &route).await;
+    bridge.stop().await;
+    publish_311(plant.port(), retained(5, "stopped")).await;
+    bridge.start_again().await;
+    bridge.delivers("all", 5).await;
 
-    line.refuse().await;
-    line.cut(CutMode::Reset);
-    rig.logs("session_connect_failed", 1).await;
-    publish(plant.port(), retained(5, "away")).await;
+    take_down(&mut line).await;
+    bridge.until_logged("session_connect_failed", 1).await;
+    publish_311(plant.port(), retained(5, "away")).await;
     line.accept().await;
-    bridge_testkit::wait_for("all have arrived", crate::fixture::TIMEOUT, async || {
+    wait_for("all have arrived", TIMEOUT, async || {
         let values = values(cloud.port()).await;
         values.values().all(|it| it == "away").then_some(())
     })

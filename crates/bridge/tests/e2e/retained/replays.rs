@@ -1,10 +1,10 @@
 //! The retained messages that a source sends because the bridge subscribes.
 
 use bridge_testkit::systems::HttpApp;
-use bridge_testkit::{CutMode, Mosquitto, Proxy, RawPublish, wait_until};
+use bridge_testkit::{BindingLedger, CutMode, Mosquitto, Proxy, RawPublish};
 
-use super::values::{PROTOCOLS, Rig, mqtt, retain, until_same_values};
-use crate::fixture::{TIMEOUT, of_session, publish};
+use super::{PROTOCOLS, mqtt, retain, start_bridge, until_same_values};
+use crate::fixture::{Bridge, eventually, publish, take_down};
 
 const ALL: &str =
     "all: { from: { session: plant, topics: ['v/#'] }, bindings: { out: { session: app } } }";
@@ -17,7 +17,7 @@ fn skipping(name: &str) -> String {
 /// Cuts the line five times, the last two times with failed attempts to connect, and restarts the
 /// bridge. After each of these, a retained message has to arrive `copies` times.
 async fn disturb(
-    rig: &mut Rig,
+    bridge: &mut Bridge,
     line: &mut Proxy,
     source: &Mosquitto,
     app: &HttpApp,
@@ -25,7 +25,7 @@ async fn disturb(
 ) {
     for round in 1..=6 {
         // A message whose acknowledgement is lost may arrive twice.
-        wait_until("the source has all acknowledgements", TIMEOUT, || {
+        eventually("the source has all acknowledgements", || {
             let log = source.log();
             log.matches("Received PUBACK from plant").count()
                 >= log.matches("Sending PUBLISH to plant (d0, q1").count()
@@ -34,37 +34,34 @@ async fn disturb(
         match round {
             1..=3 => line.cut(CutMode::Reset),
             4 | 5 => {
-                let failed = rig
-                    .bridge
-                    .stderr()
-                    .matches("session_connect_failed")
-                    .count();
-                line.refuse().await;
-                line.cut(CutMode::Reset);
-                rig.logs("session_connect_failed", failed + 1).await;
+                let failed = bridge.logged("session_connect_failed");
+                take_down(line).await;
+                bridge
+                    .until_logged("session_connect_failed", failed + 1)
+                    .await;
             }
-            _ => rig.stop().await,
+            _ => bridge.stop().await,
         }
         // It has the same payload as the value that it replaces.
         publish(source.port(), [RawPublish::new("v/0", "1").retained()]).await;
         match round {
             1..=3 => {}
             4 | 5 => line.accept().await,
-            _ => rig.start_again().await,
+            _ => bridge.start_again().await,
         }
-        rig.bridge.ready().await;
+        bridge.ready().await;
         let marker = format!("after {round}");
         publish(source.port(), [RawPublish::new("v/live", marker.clone())]).await;
-        wait_until(&marker, TIMEOUT, || {
+        eventually(&marker, || {
             let accepted = app.accepted();
             accepted.iter().filter(|(_, body)| *body == marker).count() == copies
         })
         .await;
-        rig.until("all", bridge_testkit::BindingLedger::is_drained)
-            .await;
+        bridge.until("none waits", BindingLedger::is_drained).await;
     }
 }
 
+#[cfg(feature = "http")]
 #[tokio::test]
 #[ignore = "long suite: it cuts the line or restarts the bridge 36 times"]
 async fn a_resumed_source_sends_its_values_once_or_not_at_all_and_live_ones_always() {
@@ -84,11 +81,12 @@ async fn a_resumed_source_sends_its_values_once_or_not_at_all_and_live_ones_alwa
                 mqtt("plant", &line.url(), protocol),
                 ("app", format!("url: 'http://127.0.0.1:{}'", app.port())),
             ];
-            let mut rig = Rig::start(&sessions, routes).await;
+            let mut bridge = start_bridge(&sessions, routes).await;
             publish(source.port(), [RawPublish::new("v/live", "first")]).await;
-            rig.delivers("all", replayed as u64 + 1).await;
-            let skipped =
-                of_session(&rig.bridge, "bridge_source_replays_skipped_total", "plant").await;
+            bridge.delivers("all", replayed as u64 + 1).await;
+            let skipped = bridge
+                .of_session("bridge_source_replays_skipped_total", "plant")
+                .await;
             // An MQTT 5 broker does not send values that no route wants.
             let is_sent = protocol != PROTOCOLS[0] || replayed > 0;
             assert_eq!(
@@ -97,12 +95,9 @@ async fn a_resumed_source_sends_its_values_once_or_not_at_all_and_live_ones_alwa
                 "{protocol} {routes:?}: {skipped}"
             );
 
-            disturb(&mut rig, &mut line, &source, &app, routes.len()).await;
+            disturb(&mut bridge, &mut line, &source, &app, routes.len()).await;
             let expected = replayed + 13 * routes.len();
-            wait_until("all have arrived", TIMEOUT, || {
-                app.accepted().len() >= expected
-            })
-            .await;
+            eventually("all have arrived", || app.accepted().len() >= expected).await;
             assert_eq!(app.accepted().len(), expected, "{protocol} {routes:?}");
         }
     }
@@ -127,18 +122,17 @@ async fn a_route_that_always_asks_gets_a_value_that_has_changed_with_qos_0_durin
             "] }",
             &format!("], retained_replays: always }}, direction: {direction}"),
         );
-        let rig = Rig::start(&sessions, &[&route]).await;
-        rig.delivers("all", 20).await;
+        let bridge = start_bridge(&sessions, &[&route]).await;
+        bridge.delivers("all", 20).await;
         // A value that is delivered but not yet acknowledged would come again.
-        wait_until("the source has all acknowledgements", TIMEOUT, || {
+        eventually("the source has all acknowledgements", || {
             let log = source.log();
             log.matches("Received PUBACK from plant").count()
                 >= log.matches("Sending PUBLISH to plant (d0, q1").count()
         })
         .await;
-        line.refuse().await;
-        line.cut(CutMode::Reset);
-        rig.logs("session_connect_failed", 1).await;
+        take_down(&mut line).await;
+        bridge.until_logged("session_connect_failed", 1).await;
         publish(
             source.port(),
             [RawPublish::new("v/1", "2").qos(0).retained()],
@@ -147,7 +141,7 @@ async fn a_route_that_always_asks_gets_a_value_that_has_changed_with_qos_0_durin
         line.accept().await;
         until_same_values(cloud.port(), source.port()).await;
         publish(source.port(), [RawPublish::new("v/live", "x")]).await;
-        rig.delivers("all", 21 + again).await;
+        bridge.delivers("all", 21 + again).await;
     }
 }
 
@@ -162,11 +156,11 @@ async fn a_backlog_that_looks_like_a_replay_is_not_lost_with_the_bridge_bit() {
         mqtt("plant", &source.url(), PROTOCOLS[2]),
         mqtt("app", &cloud.url(), PROTOCOLS[0]),
     ];
-    let mut rig = Rig::start(&sessions, &[ALL]).await;
-    rig.stop().await;
+    let mut bridge = start_bridge(&sessions, &[ALL]).await;
+    bridge.stop().await;
     let events = (0..300).map(|_| RawPublish::new("v/event", "x"));
     let values = (0..600).map(|n| RawPublish::new(format!("v/{n}"), "1").retained());
     publish(source.port(), events.chain(values)).await;
-    rig.start_again().await;
+    bridge.start_again().await;
     until_same_values(cloud.port(), source.port()).await;
 }

@@ -1,9 +1,9 @@
 //! Retained messages return to a destination that has lost them, by themselves and with `resync`.
 
-use bridge_testkit::{CutMode, Mosquitto, Proxy, RawPublish, wait_for};
+use bridge_testkit::{CutMode, Mosquitto, PortLease, Proxy, RawPublish, wait_for};
 
-use super::values::{PROTOCOLS, Rig, mqtt, retain, until_same_values, values};
-use crate::fixture::{TIMEOUT, publish};
+use super::{PROTOCOLS, mqtt, retain, start_bridge, until_same_values};
+use crate::fixture::{TIMEOUT, assert_says, publish, take_down, values};
 
 const ALL: &str =
     "all: { from: { session: plant, topics: ['v/#'] }, bindings: { out: { session: cloud } } }";
@@ -19,37 +19,36 @@ async fn values_return_when_the_destination_has_lost_them_and_only_then() {
             mqtt("cloud", &line.url(), protocol),
             mqtt("other", &other.url(), protocol),
         ];
-        let mut rig = Rig::start(
+        let mut bridge = start_bridge(
             &sessions,
             &[ALL, &ALL.replace("all", "more").replace("cloud", "other")],
         )
         .await;
         let publish_live = async || publish(source.port(), [RawPublish::new("v/live", "x")]).await;
-        rig.delivers("all", 200).await;
+        bridge.delivers("all", 200).await;
 
         for cut in 1..=3 {
             line.cut(CutMode::Reset);
             publish_live().await;
-            rig.delivers("all", 200 + cut).await;
+            bridge.delivers("all", 200 + cut).await;
         }
         cloud.restart().await;
         until_same_values(cloud.port(), source.port()).await;
         publish_live().await;
-        rig.delivers("all", 404).await;
-        rig.delivers("more", 204).await;
+        bridge.delivers("all", 404).await;
+        bridge.delivers("more", 204).await;
 
-        rig.stop().await;
-        rig.start_again().await;
+        bridge.restart().await;
         publish_live().await;
-        rig.delivers("all", 1).await;
+        bridge.delivers("all", 1).await;
 
-        rig.stop().await;
+        bridge.stop().await;
         cloud.restart().await;
-        rig.start_again().await;
+        bridge.start_again().await;
         until_same_values(cloud.port(), source.port()).await;
         publish_live().await;
-        rig.delivers("all", 201).await;
-        rig.delivers("more", 1).await;
+        bridge.delivers("all", 201).await;
+        bridge.delivers("more", 1).await;
     }
 }
 
@@ -64,15 +63,14 @@ async fn values_reach_the_next_broker_after_a_failover_and_wait_for_the_source()
         mqtt("plant", &line.url(), PROTOCOLS[0]),
         mqtt("cloud", &urls, PROTOCOLS[0]),
     ];
-    let rig = Rig::start(&sessions, &[ALL]).await;
-    rig.delivers("all", 200).await;
-    line.refuse().await;
-    line.cut(CutMode::Reset);
+    let bridge = start_bridge(&sessions, &[ALL]).await;
+    bridge.delivers("all", 200).await;
+    take_down(&mut line).await;
     first.kill().await;
-    rig.logs("session_connected", 3).await;
-    let said = rig.ask("resync all").await;
+    bridge.until_logged("session_connected", 3).await;
+    let said = bridge.ask("resync all").await;
     assert_eq!(said.code, 1, "{}", said.all());
-    assert!(said.err.contains("is not connected"), "{}", said.err);
+    assert_says(&said.err, &["is not connected"]);
     retain(source.port(), "v", 10, "2").await;
     line.accept().await;
     until_same_values(second.port(), source.port()).await;
@@ -89,18 +87,18 @@ async fn a_restored_value_of_a_two_way_route_neither_returns_nor_replaces_a_newe
             mqtt("plant", &plant.url(), protocol),
             mqtt("cloud", &line.url(), protocol),
         ];
-        let rig = Rig::start(
+        let bridge = start_bridge(
             &sessions,
             &[&ALL.replace("from:", "direction: both, from:")],
         )
         .await;
         until_same_values(cloud.port(), plant.port()).await;
-        rig.delivers("all", 100).await;
+        bridge.delivers("all", 100).await;
         line.refuse().await;
         cloud.restart().await;
         retain(cloud.port(), "v", 1, "new").await;
         line.accept().await;
-        rig.logs("retained_restored", 1).await;
+        bridge.until_logged("retained_restored", 1).await;
         until_same_values(cloud.port(), plant.port()).await;
         let restored = values(cloud.port()).await;
         assert_eq!((restored.len(), restored["v/0"].as_str()), (200, "new"));
@@ -108,15 +106,9 @@ async fn a_restored_value_of_a_two_way_route_neither_returns_nor_replaces_a_newe
         // An echo would arrive before these two.
         publish(cloud.port(), [RawPublish::new("v/down", "x")]).await;
         publish(plant.port(), [RawPublish::new("v/up", "x")]).await;
-        rig.delivers("all", 301).await;
+        bridge.delivers("all", 301).await;
         let back = ("all-back", "back");
-        let back = bridge_testkit::BindingLedger::until(
-            &rig.bridge,
-            back,
-            "all are back",
-            TIMEOUT,
-            |it| it.delivered >= 102,
-        );
+        let back = bridge.until_at(back, "all are back", |it| it.delivered >= 102);
         assert_eq!(back.await.received, 102, "{protocol}");
     }
 }
@@ -131,12 +123,12 @@ async fn all_values_of_a_stock_source_cross_with_mqtt_5_and_3_1_1_warns_of_its_q
         let cloud = Mosquitto::builder().terse().start().await;
         let plant = format!("url: {}, client_id: {client}, {protocol}", source.url());
         let sessions = [("plant", plant), mqtt("cloud", &cloud.url(), PROTOCOLS[0])];
-        let rig = Rig::start(&sessions, &[ALL]).await;
+        let bridge = start_bridge(&sessions, &[ALL]).await;
         if protocol != PROTOCOLS[0] {
-            rig.logs("retained_incomplete", 1).await;
+            bridge.until_logged("retained_incomplete", 1).await;
             continue;
         }
-        rig.delivers("all", VALUES as u64).await;
+        bridge.delivers("all", VALUES as u64).await;
         assert_eq!(values(cloud.port()).await.len(), VALUES);
     }
 }
@@ -157,17 +149,20 @@ async fn i29_values_that_the_source_drops_anyway_are_reported_and_resync_gets_th
     retain(source.port(), "v", VALUES, &payload).await;
     // The line is slower than the broker.
     line.bandwidth(Some(200_000_000));
-    let rig = Rig::start(&sessions, &[ALL]).await;
-    rig.logs("raise max_queued_messages", 2).await;
+    let bridge = start_bridge(&sessions, &[ALL]).await;
+    bridge.until_logged("raise max_queued_messages", 2).await;
     // Mosquitto 2.0.11 reads this setting only at its start.
     source.reconfigure("max_queued_messages 10000").await;
     source.restart().await;
     line.bandwidth(None);
-    let before = rig.until("all", |it| it.received > 0).await.received;
+    let before = bridge
+        .until("a value has come", |it| it.received > 0)
+        .await
+        .received;
     assert!(before < 2 * VALUES as u64, "two attempts");
     // The session may have to reconnect first.
     let said = wait_for("the resync succeeds", TIMEOUT, async || {
-        Some(rig.ask("resync all").await).filter(|said| said.code == 0)
+        Some(bridge.ask("resync all").await).filter(|said| said.code == 0)
     })
     .await;
     assert_eq!(
@@ -176,7 +171,10 @@ async fn i29_values_that_the_source_drops_anyway_are_reported_and_resync_gets_th
         "{}",
         said.all()
     );
-    rig.until("all", |it| it.delivered >= before + VALUES as u64)
+    bridge
+        .until("they are delivered", |it| {
+            it.delivered >= before + VALUES as u64
+        })
         .await;
 }
 
@@ -192,18 +190,23 @@ async fn resync_reaches_only_its_route_and_other_routes_miss_no_live_value() {
         let more = ALL
             .replace("all", "more")
             .replace("cloud", "cloud, add_prefix: more/");
-        let rig = Rig::start(&sessions, &[ALL, &more]).await;
-        rig.delivers("all", 200).await;
+        let bridge = start_bridge(&sessions, &[ALL, &more]).await;
+        bridge.delivers("all", 200).await;
 
         let live = (0..1_000)
             .map(|n| RawPublish::new(format!("v/{}", n % 5 * 10), format!("live {n}")).retained());
-        let (said, ()) = tokio::join!(rig.ask("resync all --json"), publish(source.port(), live));
+        let (said, ()) = tokio::join!(
+            bridge.ask("resync all --json"),
+            publish(source.port(), live)
+        );
         assert_eq!(said.json()["values"], 200, "{protocol}: {}", said.all());
         publish(source.port(), [RawPublish::new("v/last", "x")]).await;
         // On five topics, a live value may beat the fetched one.
-        rig.until("all", |it| it.delivered >= 1_396).await;
-        rig.delivers("more", 1_201).await;
-        let actions = rig.ask("actions").await.out;
+        bridge
+            .until("they are delivered", |it| it.delivered >= 1_396)
+            .await;
+        bridge.delivers("more", 1_201).await;
+        let actions = bridge.ask("actions").await.out;
         assert!(
             actions.contains("resync") && actions.contains("200 retained"),
             "{actions}"
@@ -211,10 +214,11 @@ async fn resync_reaches_only_its_route_and_other_routes_miss_no_live_value() {
     }
 }
 
+#[cfg(feature = "http")]
 #[tokio::test]
 async fn resync_says_why_a_route_has_no_values_to_fetch() {
     let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
-    let listener = bridge_testkit::PortLease::take();
+    let listener = PortLease::take();
     let sessions = [
         mqtt("plant", &source.url(), PROTOCOLS[0]),
         mqtt("cloud", &cloud.url(), PROTOCOLS[0]),
@@ -225,13 +229,13 @@ async fn resync_says_why_a_route_has_no_values_to_fetch() {
     ];
     let shared = ALL.replace("v/#", "$share/g/v/#");
     let web = ALL.replace("all", "web").replace("plant", "web");
-    let rig = Rig::start(&sessions, &[&shared, &web]).await;
+    let bridge = start_bridge(&sessions, &[&shared, &web]).await;
     for (route, why) in [
         ("all", "only shared subscriptions"),
         ("web", "not an MQTT broker"),
         ("other", "no such route"),
     ] {
-        let said = rig.ask(&format!("resync {route}")).await;
+        let said = bridge.ask(&format!("resync {route}")).await;
         assert!(said.code == 1 && said.err.contains(why), "{}", said.all());
     }
 }
@@ -251,10 +255,9 @@ async fn a_two_way_route_restores_values_after_both_connections_were_lost() {
             mqtt("cloud", &cloud.url(), PROTOCOLS[0]),
         ];
         let fields = format!("], retained_replays: {replays} }}, direction: both");
-        let rig = Rig::start(&sessions, &[&ALL.replace("] }", &fields)]).await;
-        rig.delivers("all", 20).await;
-        line.refuse().await;
-        line.cut(CutMode::Reset);
+        let bridge = start_bridge(&sessions, &[&ALL.replace("] }", &fields)]).await;
+        bridge.delivers("all", 20).await;
+        take_down(&mut line).await;
         cloud.restart().await;
         line.accept().await;
         until_same_values(cloud.port(), plant.port()).await;
@@ -271,9 +274,9 @@ async fn values_are_restored_from_a_source_that_was_empty_at_first() {
         mqtt("cloud", &cloud.url(), PROTOCOLS[0]),
     ];
     let route = ALL.replace("cloud", "cloud, retain: always");
-    let rig = Rig::start(&sessions, &[&route]).await;
+    let bridge = start_bridge(&sessions, &[&route]).await;
     retain(plant.port(), "v", 20, "1").await;
-    rig.delivers("all", 20).await;
+    bridge.delivers("all", 20).await;
     cloud.restart().await;
     until_same_values(cloud.port(), plant.port()).await;
 }

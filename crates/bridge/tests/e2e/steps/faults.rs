@@ -1,35 +1,23 @@
-//! Steps in the running program.
+//! Steps under kills, and with hostile payloads.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
-use bridge_testkit::{
-    BindingLedger, BridgeProcess, Installation, Mosquitto, PortLease, RawPublish, wait_for,
-};
+use bridge_testkit::{Mosquitto, RawPublish, wait_for};
 use serde_json::{Value, json};
 
-use crate::admin::api::{Admin, TOKEN};
-use crate::fixture::{BRIDGE, TIMEOUT, publish, subscriber};
+use crate::fixture::{Bridge, BridgeBuilder, TIMEOUT, publish, subscriber};
 
 /// A bridge between two brokers, with these lines below `routes`.
-fn installation(brokers: [&Mosquitto; 2], admin: &PortLease, routes: &str) -> Installation {
-    let ([plant, cloud], admin) = (brokers.map(Mosquitto::url), admin.port());
-    Installation::with(|monitor| {
-        format!(
-            r#"bridge: {{ id: test }}
-data_dir: data
-monitor: {{ listen: "127.0.0.1:{monitor}" }}
-admin: {{ listen: "127.0.0.1:{admin}", token: {TOKEN} }}
-sessions:
-  plant: {{ url: "{plant}", client_id: plant }}
-  cloud: {{ url: "{cloud}", client_id: cloud }}
-routes:{routes}"#
-        )
-    })
-}
-
-async fn counter(bridge: &BridgeProcess, name: &str, labels: &[(&str, &str)]) -> u64 {
-    bridge.metrics().await.whole(name, labels).unwrap_or(0)
+async fn start(plant: &Mosquitto, cloud: &Mosquitto, routes: &str) -> Bridge {
+    let (plant, cloud) = (plant.url(), cloud.url());
+    let builder = BridgeBuilder::from_yaml(&format!(
+        "sessions:
+  plant: {{ url: '{plant}', client_id: plant }}
+  cloud: {{ url: '{cloud}', client_id: cloud }}
+routes:{routes}"
+    ));
+    builder.with_admin().start().await
 }
 
 #[tokio::test]
@@ -48,9 +36,7 @@ async fn i07_with_20_kills_under_load_on_change_and_dedupe_lose_no_change_and_no
       first: { session: cloud, topic: "first" }
       changes: { session: cloud, topic: "changes/{topic}", steps: [on_change: { ignore: [.id] }] }
 "#;
-    let admin = PortLease::take();
-    let installation = installation([&plant, &cloud], &admin, routes);
-    let mut bridge = installation.bridge(BRIDGE).start().await;
+    let mut bridge = start(&plant, &cloud, routes).await;
     let mut receiver = subscriber(cloud.port()).await;
     // Each topic has its value three times, and then returns to the value before.
     let value = |id: u64| id / TOPICS / 3 % 2;
@@ -66,15 +52,17 @@ async fn i07_with_20_kills_under_load_on_change_and_dedupe_lose_no_change_and_no
         );
         let kill = async {
             dropped += wait_for("the steps drop repeats", TIMEOUT, async || {
-                let dropped = counter(&bridge, "bridge_step_dropped_total", &[]).await;
+                let dropped = bridge
+                    .metric("bridge_step_dropped_total", &[])
+                    .await
+                    .unwrap_or(0);
                 (dropped > 10 * round).then_some(dropped)
             })
             .await;
             bridge.kill().await;
         };
         tokio::join!(load, kill);
-        bridge.relaunch();
-        bridge.ready().await;
+        bridge.start_again().await;
     }
     let all = KILLS * ROUND;
     let mut first: BTreeSet<_> = (0..all).collect();
@@ -112,10 +100,8 @@ async fn i25_a_hostile_payload_costs_one_dead_letter_and_a_redrive_runs_the_corr
     from: { session: plant, topics: ["other"] }
     bindings: { out: { session: cloud } }
 "#;
-    let port = PortLease::take();
-    let installation = installation([&plant, &cloud], &port, routes);
-    let bridge = installation.bridge(BRIDGE).start().await;
-    let (admin, mut receiver) = (Admin(port.port()), subscriber(cloud.port()).await);
+    let bridge = start(&plant, &cloud, routes).await;
+    let (admin, mut receiver) = (bridge.admin(), subscriber(cloud.port()).await);
     let hostile = [
         r#"{"v":"x","scale":1000000000000}"#.to_owned(),
         r#"{"v":1,"scale":1,"n":1000000000000}"#.to_owned(),
@@ -134,13 +120,12 @@ async fn i25_a_hostile_payload_costs_one_dead_letter_and_a_redrive_runs_the_corr
     let arrived = receiver.collect(8, TIMEOUT).await.unwrap();
     let changed = arrived.iter().filter(|message| message.topic == "in");
     assert_eq!(changed.map(RawPublish::text).collect::<Vec<_>>(), ["[6,1]"]);
-    let until = async |what, condition: fn(&BindingLedger) -> bool| {
-        BindingLedger::until(&bridge, ("hostile", "out"), what, TIMEOUT, condition).await
-    };
-    until("five dead letters", |it| {
-        it.dead_letters == 5 && it.received == 6
-    })
-    .await;
+    let hostile = ("hostile", "out");
+    bridge
+        .until_at(hostile, "five dead letters", |it| {
+            it.dead_letters == 5 && it.received == 6
+        })
+        .await;
 
     let steps = admin.get("/bindings").await["items"][0]["steps"].clone();
     let counts = |step, dropped, failed| json!({ "step": step, "dropped": dropped, "merged": 0, "added": 0, "failed": failed });
@@ -157,19 +142,20 @@ async fn i25_a_hostile_payload_costs_one_dead_letter_and_a_redrive_runs_the_corr
     })
     .await;
 
-    let file = installation.config_path();
+    let file = bridge.installation.config_path();
     let corrected = fs::read_to_string(&file).unwrap();
     fs::write(&file, corrected.replace("'[.v * .scale,", "'[.v] # ")).unwrap();
     bridge.sighup();
-    bridge_testkit::wait_until("the reload", TIMEOUT, || {
-        bridge.stderr().contains("config_reloaded")
-    })
-    .await;
+    bridge.until_logged("config_reloaded", 1).await;
     let body = r#"{"filter": {"reason": "step_failed"}}"#;
     let answer = admin.ask("POST", "/dead-letters/redrive", body).await;
     assert_eq!(answer.status, 200, "{}", answer.body);
     let redriven = receiver.collect(3, TIMEOUT).await.unwrap();
     let texts: Vec<_> = redriven.iter().map(RawPublish::text).collect();
     assert_eq!(texts, [r#"["x"]"#, "[1]", "[1]"]);
-    until("two stay", |it| it.dead_letters == 2 && it.delivered == 4).await;
+    bridge
+        .until_at(hostile, "two stay", |it| {
+            it.dead_letters == 2 && it.delivered == 4
+        })
+        .await;
 }

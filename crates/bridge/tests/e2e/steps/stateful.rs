@@ -5,11 +5,10 @@ mod exact_results;
 use std::sync::LazyLock;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use bridge_testkit::{Installation, Mosquitto, Proxy, RawClient, RawPublish, TestConfig, wait_for};
+use bridge_testkit::{Mosquitto, Proxy, RawClient, RawPublish, TestConfig, wait_for};
 use serde_json::{Value, json};
 
-use crate::archive::{assert_says, command, output};
-use crate::fixture::{BRIDGE, Line, TIMEOUT, publish, subscriber, until};
+use crate::fixture::{Bridge, Fixture, TIMEOUT, assert_says, publish, subscriber, take_down};
 
 const AVERAGES: &str = "steps: [time: .t, aggregate: { every: 1m, value: .v, idle: 1h }, transform: '{n: .count, mean}']";
 
@@ -36,9 +35,19 @@ async fn change(receiver: &mut RawClient) -> String {
         .join(" ")
 }
 
-async fn until_merged(line: &Line, count: u64) {
+/// Adds the route `held` for the topic `h`. Its queue takes one message, and is paused.
+async fn add_a_paused_route(bridge: &Bridge) {
+    let from = "from: { session: plant, topics: [h] }";
+    let out = "out: { session: cloud, queue: { max_entries: 1 } }";
+    let routes = format!("routes:\n  held: {{ {from}, bindings: {{ {out} }} }}\n");
+    bridge.replace("routes:\n", &routes);
+    bridge.run("reload").await;
+    bridge.run("bindings pause held/out").await;
+}
+
+async fn until_merged(env: &Fixture, count: u64) {
     wait_for("the readings are merged", TIMEOUT, async || {
-        let metrics = line.bridge.metrics().await;
+        let metrics = env.metrics().await;
         let is_settled = metrics.whole("bridge_source_unsettled_bytes", &[]) == Some(0);
         (metrics.whole("bridge_step_merged_total", &[]) == Some(count) && is_settled).then_some(())
     })
@@ -47,11 +56,11 @@ async fn until_merged(line: &Line, count: u64) {
 
 #[tokio::test]
 async fn i07_a_full_queue_and_a_stop_lose_neither_a_result_nor_a_reading_of_qos_0() {
-    let mut line =
-        Line::start(|config| config.route(AVERAGES).binding("queue: { max_entries: 1 }")).await;
-    let mut receiver = line.subscriber().await;
-    output(&line.installation, "bindings pause all/out").await;
-    let mut device = RawClient::connect(line.source.port(), "device")
+    let mut env =
+        Fixture::start(|config| config.route(AVERAGES).binding("queue: { max_entries: 1 }")).await;
+    let mut receiver = env.subscriber().await;
+    env.run("bindings pause all/out").await;
+    let mut device = RawClient::connect(env.source.port(), "device")
         .await
         .unwrap();
     for (seconds, value) in [(0, 1), (60, 2), (120, 3), (180, 4), (181, 6)] {
@@ -60,22 +69,10 @@ async fn i07_a_full_queue_and_a_stop_lose_neither_a_result_nor_a_reading_of_qos_
             .await
             .unwrap();
     }
-    wait_for("the readings are merged", TIMEOUT, async || {
-        (line
-            .bridge
-            .metrics()
-            .await
-            .whole("bridge_step_merged_total", &[])
-            == Some(5))
-        .then_some(())
-    })
-    .await;
-    line.bridge.sigterm();
-    assert!(line.bridge.wait().await.success());
-
-    let _bridge = line.installation.bridge(BRIDGE).start().await;
-    output(&line.installation, "bindings resume all/out").await;
-    line.publish([reading(240, 0)]).await;
+    env.until_metric("bridge_step_merged_total", &[], 5).await;
+    env.bridge.restart().await;
+    env.run("bindings resume all/out").await;
+    env.publish([reading(240, 0)]).await;
     for (count, mean) in [(1, 1), (1, 2), (1, 3), (2, 5)] {
         assert_eq!(
             next(&mut receiver).await,
@@ -87,24 +84,20 @@ async fn i07_a_full_queue_and_a_stop_lose_neither_a_result_nor_a_reading_of_qos_
 #[tokio::test]
 #[ignore = "long suite: it waits several times for a timer of 3 s"]
 async fn only_a_source_that_is_held_up_stops_the_timers() {
-    let line = Line::start(|config| {
+    let env = Fixture::start(|config| {
         config
             .topics(&["t/#"])
             .route("steps: [alarm: { silent_after: 3s }]")
     })
     .await;
-    let held = "routes:\n  held: { from: { session: plant, topics: [h] }, bindings: { out: { session: cloud, queue: { max_entries: 1 } } } }\n";
-    let place = &line.installation;
-    place.edit(|text| text.replace("routes:\n", held));
-    output(place, "reload").await;
-    output(place, "bindings pause held/out").await;
-    let mut receiver = line.subscriber().await;
+    add_a_paused_route(&env).await;
+    let mut receiver = env.subscriber().await;
     let held = |count| vec![RawPublish::new("h", "1"); count];
-    line.publish(held(3).into_iter().chain([reading(0, 1)]))
+    env.publish(held(3).into_iter().chain([reading(0, 1)]))
         .await;
     assert_eq!(change(&mut receiver).await, "t/a silence raised");
 
-    line.publish([reading(1, 1)].into_iter().chain(held(20)))
+    env.publish([reading(1, 1)].into_iter().chain(held(20)))
         .await;
     assert_eq!(change(&mut receiver).await, "t/a silence cleared");
     assert!(
@@ -115,29 +108,21 @@ async fn only_a_source_that_is_held_up_stops_the_timers() {
 
 #[tokio::test]
 async fn i07_a_kill_causes_no_second_alarm_and_no_false_all_clear() {
-    let mut line = Line::start(|config| config.route("steps: [alarm: { raise: .v > 80 }]")).await;
-    let mut receiver = line.subscriber().await;
-    line.publish([reading(0, 20).retained(), reading(1, 90)])
+    let mut env = Fixture::start(|config| config.route("steps: [alarm: { raise: .v > 80 }]")).await;
+    let mut receiver = env.subscriber().await;
+    env.publish([reading(0, 20).retained(), reading(1, 90)])
         .await;
     assert_eq!(change(&mut receiver).await, "t/a condition raised");
-    wait_for("the state is written", TIMEOUT, async || {
-        (line
-            .bridge
-            .metrics()
-            .await
-            .whole("bridge_source_unsettled_bytes", &[])
-            == Some(0))
-        .then_some(())
-    })
-    .await;
-    line.bridge.kill().await;
-    line.publish([
+    env.until_metric("bridge_source_unsettled_bytes", &[], 0)
+        .await;
+    env.bridge.kill().await;
+    env.publish([
         reading(2, 91),
         RawPublish::new("t/b", r#"{"v": 99}"#),
         reading(3, 20),
     ])
     .await;
-    let _bridge = line.installation.bridge(BRIDGE).start().await;
+    env.bridge.start_again().await;
     let mut changes = vec![change(&mut receiver).await];
     // The kill may have come before the journal knew of the delivery.
     changes.retain(|it| it != "t/a condition raised");
@@ -155,26 +140,18 @@ async fn an_outage_of_the_source_is_no_silence_even_if_the_connection_looks_aliv
     let mut proxy = Proxy::start(source.port()).await;
     let config = TestConfig::between(proxy.url(), destination.url())
         .route("steps: [alarm: { silent_after: 3s }]");
-    let installation = Installation::new(&config);
-    let bridge = installation.bridge(BRIDGE).start().await;
+    let bridge = Bridge::start(&config).await;
     let mut receiver = subscriber(destination.port()).await;
     let is_quiet =
         async |receiver: &mut RawClient| receiver.recv(SILENT_AFTER * 3 / 2).await.is_err();
     publish(source.port(), [reading(0, 1)]).await;
-    wait_for("the reading", TIMEOUT, async || {
-        (bridge
-            .metrics()
-            .await
-            .whole("bridge_step_dropped_total", &[])
-            == Some(1))
-        .then_some(())
-    })
-    .await;
+    bridge
+        .until_metric("bridge_step_dropped_total", &[], 1)
+        .await;
 
     proxy.stall();
     assert!(is_quiet(&mut receiver).await, "the line is dead");
-    proxy.refuse().await;
-    proxy.cut(bridge_testkit::CutMode::Reset);
+    take_down(&mut proxy).await;
     proxy.resume();
     assert!(is_quiet(&mut receiver).await, "there is no connection");
     proxy.accept().await;
@@ -191,12 +168,11 @@ async fn an_outage_of_the_source_is_no_silence_even_if_the_connection_looks_aliv
 
 #[tokio::test]
 async fn the_result_of_a_timer_does_not_count_as_a_received_message() {
-    let line = Line::start(|config| config.route("steps: [alarm: { silent_after: 1s }]")).await;
-    let mut receiver = line.subscriber().await;
-    line.publish([reading(0, 1)]).await;
+    let env = Fixture::start(|config| config.route("steps: [alarm: { silent_after: 1s }]")).await;
+    let mut receiver = env.subscriber().await;
+    env.publish([reading(0, 1)]).await;
     let alarm = next(&mut receiver).await;
-    let status = command(&line.installation, &["status", "--json"]).await;
-    let status: Value = serde_json::from_str(&status.out).unwrap();
+    let status = env.json("status").await;
     let [latest, raised] = [&status["routes"][0]["last_received"], &alarm["time"]]
         .map(|time| time.as_str().unwrap().parse::<jiff::Timestamp>().unwrap());
     assert!(latest < raised, "{latest} is not before {raised}");
@@ -205,19 +181,19 @@ async fn the_result_of_a_timer_does_not_count_as_a_received_message() {
 #[tokio::test]
 async fn i21_a_redriven_reading_that_would_raise_an_alarm_stays_a_dead_letter() {
     let steps = "steps: [alarm: { raise: '(.wrong | tonumber) > 80' }]";
-    let line = Line::start(|config| config.route(steps)).await;
-    line.publish([reading(0, 20), reading(1, 99)]).await;
-    until(&line.bridge, "both have failed", |it| it.dead_letters == 2).await;
-    let place = &line.installation;
-    place.edit(|text| text.replace(".wrong", ".v"));
-    output(place, "reload").await;
-    output(place, "dead-letters redrive --all --yes").await;
-    until(&line.bridge, "the hot one is given up again", |it| {
+    let env = Fixture::start(|config| config.route(steps)).await;
+    env.publish([reading(0, 20), reading(1, 99)]).await;
+    env.until("both have failed", |it| it.dead_letters == 2)
+        .await;
+    env.replace(".wrong", ".v");
+    env.run("reload").await;
+    env.run("dead-letters redrive --all --yes").await;
+    env.until("the hot one is given up again", |it| {
         it.dead_letters == 1 && it.is_drained()
     })
     .await;
     assert_says(
-        &output(place, "dead-letters list --json").await,
+        &env.run("dead-letters list --json").await,
         &["cannot change an alarm"],
     );
 }
@@ -225,53 +201,54 @@ async fn i21_a_redriven_reading_that_would_raise_an_alarm_stays_a_dead_letter() 
 #[tokio::test]
 async fn i21_a_result_on_which_a_step_fails_is_the_dead_letter_and_its_redrive_counts_nothing_twice()
  {
-    let line =
-        Line::start(|config| config.route(AVERAGES.replace("mean}", "mean: (.mean | keys)}")))
+    let env =
+        Fixture::start(|config| config.route(AVERAGES.replace("mean}", "mean: (.mean | keys)}")))
             .await;
-    let mut receiver = line.subscriber().await;
-    line.publish([
+    let mut receiver = env.subscriber().await;
+    env.publish([
         reading(0, 10),
         reading(30, 20),
         reading(180, 7),
         reading(59, 1),
     ])
     .await;
-    until(&line.bridge, "a result and a late reading", |ledger| {
+    env.until("a result and a late reading", |ledger| {
         ledger.dead_letters == 2
     })
     .await;
-    let place = &line.installation;
     assert_says(
-        &output(place, "dead-letters list --json").await,
+        &env.run("dead-letters list --json").await,
         &["route.3.transform", "the reading is too late"],
     );
 
     // An export keeps which step has emitted a result.
-    let file = place.config_path().with_file_name("letters.jsonl");
-    output(
-        place,
-        &format!("dead-letters export --output {}", file.display()),
-    )
-    .await;
-    output(place, "delete --state dead_letter --keep-archive --yes").await;
-    output(place, &format!("dead-letters import {}", file.display())).await;
+    let file = env
+        .installation
+        .config_path()
+        .with_file_name("letters.jsonl");
+    env.run(&format!("dead-letters export --output {}", file.display()))
+        .await;
+    env.run("delete --state dead_letter --keep-archive --yes")
+        .await;
+    env.run(&format!("dead-letters import {}", file.display()))
+        .await;
 
-    place.edit(|text| {
+    env.installation.edit(|text| {
         text.replace("(.mean | keys)", ".mean")
             .replace("steps: [", "steps: [filter: 'true', ")
     });
-    output(place, "reload").await;
-    output(place, "dead-letters redrive --all --yes").await;
+    env.run("reload").await;
+    env.run("dead-letters redrive --all --yes").await;
     assert_eq!(next(&mut receiver).await, json!({ "n": 2, "mean": 15 }));
-    until(&line.bridge, "the late one is given up again", |it| {
+    env.until("the late one is given up again", |it| {
         it.dead_letters == 1 && it.is_drained()
     })
     .await;
     assert_says(
-        &output(place, "dead-letters list --json").await,
+        &env.run("dead-letters list --json").await,
         &["a redriven reading"],
     );
-    line.publish([reading(240, 0)]).await;
+    env.publish([reading(240, 0)]).await;
     assert_eq!(
         next(&mut receiver).await,
         json!({ "n": 1, "mean": 7 }),
@@ -281,51 +258,38 @@ async fn i21_a_result_on_which_a_step_fails_is_the_dead_letter_and_its_redrive_c
 
 #[tokio::test]
 async fn i33_an_open_window_outlasts_a_rename_and_is_a_condition_when_its_step_is_gone() {
-    let mut line = Line::start(|config| config.route(AVERAGES).binding("id: all/out")).await;
-    let mut receiver = line.subscriber().await;
-    line.publish([reading(0, 10)]).await;
-    until_merged(&line, 1).await;
-    line.installation
-        .edit(|text| text.replace("  all:\n", "  renamed:\n"));
-    output(&line.installation, "reload").await;
-    assert!(!output(&line.installation, "status").await.contains("steps"));
+    let mut env = Fixture::start(|config| config.route(AVERAGES).binding("id: all/out")).await;
+    let mut receiver = env.subscriber().await;
+    env.publish([reading(0, 10)]).await;
+    until_merged(&env, 1).await;
+    env.replace("  all:\n", "  renamed:\n");
+    env.run("reload").await;
+    assert!(!env.run("status").await.contains("steps"));
 
-    line.installation
-        .edit(|text| text.replace("steps: [", "x-steps: ["));
+    env.replace("steps: [", "x-steps: [");
     assert_says(
-        &command(&line.installation, &["reload"]).await.all(),
+        &env.ask("reload").await.all(),
         &["would lose its state", "removed: [all/steps]"],
     );
-    line.bridge.kill().await;
-    let _bridge = line.installation.bridge(BRIDGE).start().await;
+    env.bridge.kill().await;
+    env.bridge.start_again().await;
     assert_says(
-        &command(&line.installation, &["status"]).await.all(),
+        &env.ask("status").await.all(),
         &["all/steps has the state of steps"],
     );
-    let moved = command(
-        &line.installation,
-        &[
-            "queue",
-            "reassign",
-            "all/steps",
-            "--to",
-            "renamed/out",
-            "--yes",
-        ],
-    )
-    .await;
+    let moved = env
+        .ask("queue reassign all/steps --to renamed/out --yes")
+        .await;
     assert_says(&moved.all(), &["the state of steps"]);
 
     // A restart with another durable step deletes nothing either.
-    line.installation.edit(|text| {
-        text.replace(
-            "    x-steps: [",
-            "    steps: [alarm: { raise: 'false' }]\n    x-steps: [",
-        )
-    });
-    output(&line.installation, "reload").await;
+    env.replace(
+        "    x-steps: [",
+        "    steps: [alarm: { raise: 'false' }]\n    x-steps: [",
+    );
+    env.run("reload").await;
     wait_for("the condition", TIMEOUT, async || {
-        command(&line.installation, &["status"])
+        env.ask("status")
             .await
             .all()
             .contains("claims a part of its state")
@@ -333,45 +297,37 @@ async fn i33_an_open_window_outlasts_a_rename_and_is_a_condition_when_its_step_i
     })
     .await;
 
-    line.installation.edit(|text| {
-        text.replace(
-            "    steps: [alarm: { raise: 'false' }]\n    x-steps: [",
-            "    steps: [",
-        )
-    });
-    output(&line.installation, "reload --force").await;
-    line.publish([reading(1, 20), reading(60, 0)]).await;
+    env.replace(
+        "    steps: [alarm: { raise: 'false' }]\n    x-steps: [",
+        "    steps: [",
+    );
+    env.run("reload --force").await;
+    env.publish([reading(1, 20), reading(60, 0)]).await;
     assert_eq!(next(&mut receiver).await, json!({ "n": 2, "mean": 15 }));
 }
 
 #[tokio::test]
 async fn a_changed_file_is_tried_on_the_archive_and_a_resend_leaves_the_live_window_alone() {
-    let line = Line::start(|config| config.route(AVERAGES).top("archive: { keep: 1h }")).await;
-    let mut receiver = line.subscriber().await;
-    line.publish([reading(0, 10), reading(30, 20), reading(60, 7)])
+    let env = Fixture::start(|config| config.route(AVERAGES).top("archive: { keep: 1h }")).await;
+    let mut receiver = env.subscriber().await;
+    env.publish([reading(0, 10), reading(30, 20), reading(60, 7)])
         .await;
     let first = json!({ "n": 2, "mean": 15 });
     assert_eq!(next(&mut receiver).await, first);
-    let place = &line.installation;
-    let copy = place.config_path().with_file_name("changed.yaml");
-    let text = std::fs::read_to_string(place.config_path()).unwrap();
+    let copy = env
+        .installation
+        .config_path()
+        .with_file_name("changed.yaml");
+    let text = std::fs::read_to_string(env.installation.config_path()).unwrap();
     std::fs::write(&copy, text.replace("mean}", "max}")).unwrap();
 
     assert_says(
-        &output(place, "explain --since 1h").await,
+        &env.run("explain --since 1h").await,
         &["tried 3 messages", "all/out: 1 sent, 0 dead letters"],
     );
-    let said = command(
-        place,
-        &[
-            "explain",
-            "--since",
-            "1h",
-            "--changed",
-            copy.to_str().unwrap(),
-        ],
-    )
-    .await;
+    let said = env
+        .ask(&format!("explain --since 1h --changed {}", copy.display()))
+        .await;
     assert_says(
         &said.all(),
         &[
@@ -383,19 +339,20 @@ async fn a_changed_file_is_tried_on_the_archive_and_a_resend_leaves_the_live_win
     );
     assert_eq!(said.code, 1);
 
-    output(place, "resend --since 1h --binding all/out --yes").await;
+    env.run("resend --since 1h --binding all/out --yes").await;
     assert_eq!(next(&mut receiver).await, first);
-    line.publish([reading(120, 0)]).await;
+    env.publish([reading(120, 0)]).await;
     assert_eq!(next(&mut receiver).await, json!({ "n": 1, "mean": 7 }));
 }
 
 #[tokio::test]
 async fn a_tap_shows_a_message_before_and_after_its_steps() {
-    let line = Line::start(|config| config.route("steps: [transform: '{twice: (2 * .v)}']")).await;
-    let tap = output(&line.installation, "tap --payload --count 3");
+    let env =
+        Fixture::start(|config| config.route("steps: [transform: '{twice: (2 * .v)}']")).await;
+    let tap = env.run("tap --payload --count 3");
     let traffic = async {
         loop {
-            line.publish([reading(0, 21)]).await;
+            env.publish([reading(0, 21)]).await;
             tokio::time::sleep(Duration::from_millis(200)).await;
         }
     };

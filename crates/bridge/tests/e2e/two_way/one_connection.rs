@@ -3,12 +3,10 @@
 
 use std::collections::BTreeSet;
 use std::ops::Range;
-use std::process::Command;
 
 use bridge_testkit::codec::{RawConnAck, RawFrame, RawPacket};
 use bridge_testkit::{
-    BridgeProcess, ClientOptions, Installation, Mosquitto, ProtocolLevel, RawClient, RawPublish,
-    wait_for, wait_until,
+    ClientOptions, Installation, Mosquitto, ProtocolLevel, RawClient, RawPublish, wait_for,
 };
 use bytes::BytesMut;
 use serde_json::Value;
@@ -16,7 +14,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::fixture::{BRIDGE, TIMEOUT, of_session};
+use crate::fixture::{BridgeBuilder, Fixture, TIMEOUT, eventually, json_of};
 
 const USERS: [(&str, &str); 3] = [
     ("gateway", "secret"),
@@ -29,68 +27,32 @@ const UP: &str = r#"  up: { from: { session: plant, topics: ["up/#"], qos: 1 }, 
 const DOWN: &str = r#"  down: { from: { session: cloud, topics: ["down/#"], qos: 1 }, bindings: { out: { session: plant, MORE } } }
 "#;
 
-/// Two brokers. The bridge connects to `cloud` as `gateway`.
-struct Site {
-    plant: Mosquitto,
-    cloud: Mosquitto,
-    installation: Installation,
-    /// Stands in front of `cloud`.
-    gate: Option<AbortOnDropHandle<()>>,
+/// A bridge that connects to both brokers as `gateway`, and the brokers. `rule` is a line for the
+/// configuration of both brokers. `sessions` and `bindings` are more fields for both sessions and both
+/// bindings.
+async fn gateway(rule: &str, sessions: &str, bindings: &str) -> (BridgeBuilder, [Mosquitto; 2]) {
+    let broker = || Mosquitto::builder().terse().users(USERS).config_line(rule);
+    let brokers = [broker().start().await, broker().start().await];
+    let routes = [UP, DOWN].concat().replace("MORE", bindings);
+    let [plant, cloud] = brokers.each_ref().map(Mosquitto::url);
+    let builder = BridgeBuilder::from_yaml(&format!(
+        "sessions:
+  plant: {{ url: '{plant}', client_id: gateway, {LOGIN}, {sessions} }}
+  cloud: {{ url: '{cloud}', client_id: gateway, {LOGIN}, {sessions} }}
+routes:
+{routes}"
+    ));
+    (builder.ready_at("full"), brokers)
 }
 
-impl Site {
-    /// `rule` is a line for the configuration of both brokers. `sessions` and `bindings` are more fields
-    /// for both sessions and both bindings.
-    async fn new(rule: &str, sessions: &str, bindings: &str) -> Self {
-        let broker = || Mosquitto::builder().terse().users(USERS).config_line(rule);
-        let (plant, cloud) = (broker().start().await, broker().start().await);
-        let routes = [UP, DOWN].concat().replace("MORE", bindings);
-        let (plant_url, cloud_url) = (plant.url(), cloud.url());
-        let installation = Installation::with(|monitor| {
-            format!(
-                r#"bridge: {{ id: gateway }}
-data_dir: data
-monitor: {{ listen: "127.0.0.1:{monitor}" }}
-sessions:
-  plant: {{ url: "{plant_url}", client_id: gateway, {LOGIN}, {sessions} }}
-  cloud: {{ url: "{cloud_url}", client_id: gateway, {LOGIN}, {sessions} }}
-routes:
-{routes}"#
-            )
-        });
-        Self {
-            plant,
-            cloud,
-            installation,
-            gate: None,
-        }
-    }
+async fn start(rule: &str, sessions: &str, bindings: &str) -> Fixture {
+    let (builder, [plant, cloud]) = gateway(rule, sessions, bindings).await;
+    builder.between(plant, cloud).await
+}
 
-    async fn start(&self) -> BridgeProcess {
-        let process = self.installation.bridge(BRIDGE);
-        process.ready_path("/readyz?level=full").start().await
-    }
-
-    /// Replaces a text in the configuration file.
-    fn edit(&self, from: &str, to: &str) {
-        let path = self.installation.config_path();
-        let text = std::fs::read_to_string(&path).unwrap();
-        assert!(text.contains(from), "{text}");
-        let next = path.with_extension("next");
-        std::fs::write(&next, text.replace(from, to)).unwrap();
-        std::fs::rename(next, path).unwrap();
-    }
-
-    /// The report of `check --connect` about `cloud`. The check has to succeed.
-    async fn check(&self, options: &[&str]) -> Value {
-        let mut program = Command::new(BRIDGE);
-        program.args(["check", "--json", "--connect"]).args(options);
-        program.arg(self.installation.config_path());
-        let output = tokio::task::spawn_blocking(move || program.output());
-        let output = output.await.unwrap().unwrap();
-        assert!(output.status.success(), "{output:?}");
-        serde_json::from_slice::<Value>(&output.stdout).unwrap()["brokers"][0].take()
-    }
+/// The report of `check --connect --publish` about `cloud`. The check has to succeed.
+async fn check(installation: &Installation) -> Value {
+    json_of(installation, "check --connect --publish FILE").await["brokers"][0].take()
 }
 
 async fn client(broker: &Mosquitto, user: &str) -> RawClient {
@@ -128,12 +90,12 @@ async fn expect(receiver: &mut RawClient, numbers: Range<u32>) {
 }
 
 /// Sends the numbers in both directions at the same time, and waits for all of them.
-async fn cross(site: &Site, numbers: Range<u32>) {
-    let mut at_cloud = receiver(&site.cloud, "up/x").await;
-    let mut at_plant = receiver(&site.plant, "down/x").await;
+async fn cross(env: &Fixture, numbers: Range<u32>) {
+    let mut at_cloud = receiver(&env.destination, "up/x").await;
+    let mut at_plant = receiver(&env.source, "down/x").await;
     tokio::join!(
-        send(&site.plant, "up/x", numbers.clone(), 0),
-        send(&site.cloud, "down/x", numbers.clone(), 0),
+        send(&env.source, "up/x", numbers.clone(), 0),
+        send(&env.destination, "down/x", numbers.clone(), 0),
         expect(&mut at_cloud, numbers.clone()),
         expect(&mut at_plant, numbers),
     );
@@ -174,28 +136,31 @@ async fn only_one_client_id(listener: TcpListener, broker: u16) {
     }
 }
 
-/// One connection for each login, as at ThingsBoard, and one client id, as at Azure IoT Hub.
-async fn restricted_sites(protocol: &str) -> [Site; 2] {
+/// One connection for each login, as at ThingsBoard, and one client id, as at Azure IoT Hub. The task
+/// stands in front of the second cloud.
+async fn restricted(
+    protocol: &str,
+) -> ([(BridgeBuilder, [Mosquitto; 2]); 2], AbortOnDropHandle<()>) {
     let protocol = format!("protocol: {protocol}");
-    let one_login = Site::new("use_username_as_clientid true", &protocol, "").await;
-    let mut one_id = Site::new("", &protocol, "").await;
+    let one_login = gateway("use_username_as_clientid true", &protocol, "").await;
+    let (builder, [plant, cloud]) = gateway("", &protocol, "").await;
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("mqtt://{}", listener.local_addr().unwrap());
-    one_id.edit(&one_id.cloud.url(), &url);
-    let gate = tokio::spawn(only_one_client_id(listener, one_id.cloud.port()));
-    one_id.gate = Some(AbortOnDropHandle::new(gate));
-    [one_login, one_id]
+    let gate = AbortOnDropHandle::new(tokio::spawn(only_one_client_id(listener, cloud.port())));
+    let one_id = (builder.replace(&cloud.url(), &url), [plant, cloud]);
+    ([one_login, one_id], gate)
 }
 
 #[tokio::test]
 async fn both_directions_flow_where_a_broker_allows_one_connection_or_one_client_id() {
     for protocol in ["5", "3.1.1"] {
-        for site in restricted_sites(protocol).await {
-            let bridge = site.start().await;
-            cross(&site, 0..200).await;
-            let metrics = bridge.metrics().await;
+        let (cases, _gate) = restricted(protocol).await;
+        for (builder, [plant, cloud]) in cases {
+            let env = builder.between(plant, cloud).await;
+            cross(&env, 0..200).await;
+            let metrics = env.metrics().await;
             let connects = |labels| metrics.whole("bridge_session_connects_total", labels);
-            assert_eq!(connects(&[]), Some(2), "{}", bridge.output());
+            assert_eq!(connects(&[]), Some(2), "{}", env.output());
             assert_eq!(connects(&[("role", "both")]), Some(2));
         }
     }
@@ -204,13 +169,14 @@ async fn both_directions_flow_where_a_broker_allows_one_connection_or_one_client
 #[tokio::test]
 async fn a_check_neither_evicts_a_bridge_nor_takes_its_messages() {
     for protocol in ["5", "3.1.1"] {
-        for site in restricted_sites(protocol).await {
-            let first = site.check(&["--publish"]).await;
+        let (cases, _gate) = restricted(protocol).await;
+        for (builder, [plant, cloud]) in cases {
+            let first = check(&builder.installation).await;
             assert_eq!(first["connected"], true, "{first}");
             assert_eq!(first["publishes"][0]["granted"], true, "{first}");
 
-            let mut bridge = site.start().await;
-            let beside = site.check(&["--publish"]).await;
+            let mut env = builder.between(plant, cloud).await;
+            let beside = check(&env.installation).await;
             assert!(beside["connected"].is_null(), "{beside}");
             assert!(
                 beside["not_tried"]
@@ -218,20 +184,16 @@ async fn a_check_neither_evicts_a_bridge_nor_takes_its_messages() {
                     .unwrap()
                     .contains("--force-login")
             );
-            cross(&site, 0..1).await;
-            assert_eq!(
-                of_session(&bridge, "bridge_session_connects_total", "cloud").await,
-                1
-            );
+            cross(&env, 0..1).await;
+            assert_eq!(env.connects("cloud").await, 1);
 
-            bridge.sigterm();
-            bridge.wait().await;
-            send(&site.cloud, "down/x", 1..50, 0).await;
-            let stopped = site.check(&["--publish"]).await;
+            env.bridge.stop().await;
+            send(&env.destination, "down/x", 1..50, 0).await;
+            let stopped = check(&env.installation).await;
             assert_eq!(stopped["publishes"][0]["granted"], true, "{stopped}");
             assert!(stopped["not_tried"].as_str().unwrap().contains("filters"));
-            let mut at_plant = receiver(&site.plant, "down/x").await;
-            bridge.relaunch();
+            let mut at_plant = receiver(&env.source, "down/x").await;
+            env.bridge.relaunch();
             expect(&mut at_plant, 1..50).await;
         }
     }
@@ -239,61 +201,49 @@ async fn a_check_neither_evicts_a_bridge_nor_takes_its_messages() {
 
 #[tokio::test]
 async fn a_publisher_client_id_asks_for_a_second_connection() {
-    let site = Site::new("", "publisher_client_id: gateway-out", "").await;
-    let bridge = site.start().await;
-    cross(&site, 0..10).await;
-    assert_eq!(
-        of_session(&bridge, "bridge_session_connects_total", "cloud").await,
-        2
-    );
-    assert!(site.cloud.log().contains("as gateway-out"));
+    let env = start("", "publisher_client_id: gateway-out", "").await;
+    cross(&env, 0..10).await;
+    assert_eq!(env.connects("cloud").await, 2);
+    assert!(env.destination.log().contains("as gateway-out"));
 }
 
 #[tokio::test]
 async fn i32_a_dead_connection_for_both_directions_is_one_condition() {
-    let mut site = Site::new("", "", "").await;
-    let bridge = site.start().await;
-    site.cloud.kill().await;
+    let mut env = start("", "", "").await;
+    env.destination.kill().await;
     let body = wait_for("the outage is shown", TIMEOUT, async || {
-        let body = bridge.get("/readyz?level=full").await.unwrap().body;
+        let body = env.get("/readyz?level=full").await.unwrap().body;
         body.contains("not connected").then_some(body)
     });
     let body = body.await;
     assert!(body.contains("source and destination cloud"), "{body}");
-    let conditions = bridge.metrics().await.whole("bridge_conditions", &[]);
+    let conditions = env.metric("bridge_conditions", &[]).await;
     assert_eq!(conditions, Some(1), "{body}");
 }
 
 /// An ephemeral session would lose messages with each reconnect.
 #[tokio::test]
 async fn i33_a_reload_adds_and_removes_a_direction_without_a_reconnect_of_the_source() {
-    let site = Site::new("", "session_mode: ephemeral", "").await;
+    let (builder, [plant, cloud]) = gateway("", "session_mode: ephemeral", "").await;
     let (down, off) = ("  down: {", "removed: [down/out] # {");
-    site.edit(down, off);
-    let bridge = site.start().await;
-    let mut at_cloud = receiver(&site.cloud, "up/x").await;
+    let env = builder.replace(down, off).between(plant, cloud).await;
+    let mut at_cloud = receiver(&env.destination, "up/x").await;
     for (round, (from, to)) in (0..).zip([(off, down), (down, off), (off, down)]) {
-        site.edit(from, to);
-        bridge.sighup();
+        env.replace(from, to);
+        env.bridge.sighup();
         let numbers = round * 500..(round + 1) * 500;
-        let reloaded = wait_until("the file is applied", TIMEOUT, || {
-            bridge.stderr().matches("config_reloaded").count() > round as usize
+        let reloaded = eventually("the file is applied", || {
+            env.logged("config_reloaded") > round as usize
         });
         tokio::join!(
-            send(&site.plant, "up/x", numbers.clone(), 0),
+            send(&env.source, "up/x", numbers.clone(), 0),
             expect(&mut at_cloud, numbers),
             reloaded
         );
     }
-    wait_for("all is subscribed", TIMEOUT, async || {
-        (bridge.get("/readyz?level=full").await.unwrap().status == 200).then_some(())
-    })
-    .await;
-    cross(&site, 1_500..1_510).await;
-    assert_eq!(
-        of_session(&bridge, "bridge_session_connects_total", "plant").await,
-        1
-    );
+    env.until_readyz("full", 200).await;
+    cross(&env, 1_500..1_510).await;
+    assert_eq!(env.connects("plant").await, 1);
 }
 
 /// Each broker has more for the bridge than its queue and its memory take, so the answers to the
@@ -302,32 +252,29 @@ async fn two_full_queues_flow_again(protocol: &str) {
     const MESSAGES: u32 = 110;
     const SIZE: usize = 1 << 20;
     let sessions = format!("protocol: {protocol}");
-    let site = Site::new(
+    let mut env = start(
         "max_inflight_messages 0",
         &sessions,
         "queue: { max_entries: 2 }",
     )
     .await;
-    let mut bridge = site.start().await;
-    bridge.sigterm();
-    bridge.wait().await;
+    env.bridge.stop().await;
     tokio::join!(
-        send(&site.plant, "up/x", 0..MESSAGES, SIZE),
-        send(&site.cloud, "down/x", 0..MESSAGES, SIZE),
+        send(&env.source, "up/x", 0..MESSAGES, SIZE),
+        send(&env.destination, "down/x", 0..MESSAGES, SIZE),
     );
-    let mut at_cloud = receiver(&site.cloud, "up/x").await;
-    let mut at_plant = receiver(&site.plant, "down/x").await;
-    bridge.relaunch();
+    let mut at_cloud = receiver(&env.destination, "up/x").await;
+    let mut at_plant = receiver(&env.source, "down/x").await;
+    env.bridge.relaunch();
     tokio::join!(
         expect(&mut at_cloud, 0..MESSAGES),
         expect(&mut at_plant, 0..MESSAGES)
     );
-    let log = bridge.stderr();
+    let log = env.stderr();
     assert!(log.contains("source_overflow"), "no inbox was full: {log}");
-    let lost = bridge
-        .metrics()
-        .await
-        .whole("bridge_session_connection_losses_total", &[]);
+    let lost = env
+        .metric("bridge_session_connection_losses_total", &[])
+        .await;
     assert_eq!(lost, Some(0), "{log}");
 }
 

@@ -1,13 +1,13 @@
 //! `check --connect` fails for what a broker cannot do, and passes with the settings that it prints.
 
 use bridge_testkit::{
-    ActiveMq, Aedes, Behaviour, Ejabberd, Installation, Mosquitto, Nats, PublishReply, Rabbitmq,
+    ActiveMq, Aedes, Behaviour, Ejabberd, Mosquitto, Nats, Proxy, PublishReply, Rabbitmq,
     RawProperty, RawPublish, ScriptedBroker, TestConfig,
 };
 use serde_json::Value;
 
 use super::check;
-use crate::fixture::{BRIDGE, TIMEOUT, publish, subscriber};
+use crate::fixture::{Bridge, TIMEOUT, publish, subscriber};
 
 const V311: &str = "protocol: 3.1.1";
 const DOWNGRADE: &str = "on_qos_unavailable: downgrade";
@@ -162,7 +162,7 @@ async fn several_connections_fail_the_check_if_the_login_is_the_client_id() {
 #[tokio::test]
 async fn the_check_names_the_lowest_limit_of_a_backlog_on_a_long_line() {
     let (source, destination) = tokio::join!(Mosquitto::start(), Mosquitto::start());
-    let line = bridge_testkit::Proxy::start(destination.port()).await;
+    let line = Proxy::start(destination.port()).await;
     line.delay(std::time::Duration::from_millis(25));
     let config = || TestConfig::between(source.url(), line.url()).cloud("connections: 2");
     for (config, text) in [
@@ -189,8 +189,7 @@ async fn a_check_takes_nothing_from_a_running_bridge_and_leaves_no_session() {
     let (source, destination) = tokio::join!(Mosquitto::start(), Mosquitto::start());
     let config = TestConfig::between(source.url(), destination.url());
     let config = config.topics(&["$share/g/a/#"]).plant(V311);
-    let installation = Installation::new(&config);
-    let bridge = installation.bridge(BRIDGE).start().await;
+    let bridge = Bridge::start(&config).await;
     let mut receiver = subscriber(destination.port()).await;
     let is_done = std::cell::Cell::new(false);
     let checking = async {
@@ -205,10 +204,7 @@ async fn a_check_takes_nothing_from_a_running_bridge_and_leaves_no_session() {
         }
     });
     assert_eq!(
-        bridge
-            .metrics()
-            .await
-            .whole("bridge_session_connects_total", &[]),
+        bridge.metric("bridge_session_connects_total", &[]).await,
         Some(2)
     );
     for broker in [source, destination] {

@@ -12,8 +12,8 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use super::checker::Sent;
-use super::{Night, TIMEOUT, size};
-use crate::admin::api::Admin;
+use super::{Redrive, size};
+use crate::fixture::{AdminClient, TIMEOUT};
 
 /// The number of calls. Each of the two clients makes half of them.
 const CALLS: usize = 200;
@@ -40,7 +40,7 @@ struct Answer {
 /// One of the clients, cheap to clone.
 #[derive(Clone)]
 struct Client {
-    admin: Admin,
+    admin: AdminClient,
     /// Whether the calls wait for the results of the messages.
     waits: bool,
     destination: Arc<Mosquitto>,
@@ -70,19 +70,19 @@ impl Client {
 #[ignore = "long suite: it makes 200 calls at once, with cuts at random times"]
 async fn i21_of_200_redrives_of_the_same_dead_letters_exactly_one_moves_each_whatever_breaks() {
     let count = size("BRIDGE_REDRIVE_ENTRIES", 400);
-    let mut night = Night::with_dead_letters(count).await;
-    let letters = night.dead_letters().await;
+    let mut redrive = Redrive::with_dead_letters(count).await;
+    let letters = redrive.dead_letters().await;
     assert_eq!(letters.len(), count);
     let lines = [
-        Proxy::start(night.admin.port()).await,
-        Proxy::start(night.admin.port()).await,
+        Proxy::start(redrive.env.admin().0).await,
+        Proxy::start(redrive.env.admin().0).await,
     ];
     let kills = Arc::new(AtomicUsize::new(0));
     let answers = Arc::new(Mutex::new(Vec::new()));
     let clients = [(0, false), (1, true)].map(|(line, waits): (usize, bool)| Client {
-        admin: Admin(lines[line].port()),
+        admin: AdminClient(lines[line].port()),
         waits,
-        destination: night.destination.clone(),
+        destination: redrive.env.destination.clone(),
         kills: kills.clone(),
         answers: answers.clone(),
     });
@@ -106,27 +106,27 @@ async fn i21_of_200_redrives_of_the_same_dead_letters_exactly_one_moves_each_wha
         (!answers.lock().unwrap().is_empty()).then_some(())
     })
     .await;
-    let left = night.kill().await;
+    let left = redrive.kill().await;
     kills.fetch_add(1, Ordering::SeqCst);
     assert!(0 < left && left < count as u64, "{left} of {count}");
-    night.relaunch().await;
+    redrive.env.start_again().await;
 
-    let before = night.journal_bytes();
+    let before = redrive.journal_bytes();
     let mut calls = JoinSet::new();
     for call in 0..CALLS {
         let (client, ids) = (clients[call % 2].clone(), ids.clone());
         calls.spawn(async move { client.redrive(&ids).await });
     }
     may_ask.add_permits(2 * count);
-    let all_lines = [&lines[0], &lines[1], &night.line];
+    let all_lines = [&lines[0], &lines[1], redrive.env.uplink()];
     // Look at the size of the journal, because the busy bridge would take too long to answer.
-    cut_at_random(&all_lines, &mut chance, || night.journal_bytes() > before).await;
-    let left = night.kill().await;
+    cut_at_random(&all_lines, &mut chance, || redrive.journal_bytes() > before).await;
+    let left = redrive.kill().await;
     kills.fetch_add(1, Ordering::SeqCst);
-    night.relaunch().await;
+    redrive.env.start_again().await;
     println!("{left} were left after the last kill");
     // There are no more kills, so every call gets an answer.
-    cut_at_random(&[&night.line], &mut chance, || {
+    cut_at_random(&[redrive.env.uplink()], &mut chance, || {
         while let Some(ended) = calls.try_join_next() {
             ended.unwrap();
         }
@@ -136,8 +136,8 @@ async fn i21_of_200_redrives_of_the_same_dead_letters_exactly_one_moves_each_wha
     while let Some(ended) = small_calls.join_next().await {
         ended.unwrap();
     }
-    night.all_came(count).await;
-    let metrics = night.bridge.metrics().await;
+    redrive.all_came(count).await;
+    let metrics = redrive.env.metrics().await;
     let moved = metrics.whole("bridge_redrive_total", &[("outcome", "moved")]);
     assert_eq!(moved.unwrap_or(0), left, "moves since the last kill");
     let answers = answers.lock().unwrap();
@@ -147,7 +147,7 @@ async fn i21_of_200_redrives_of_the_same_dead_letters_exactly_one_moves_each_wha
 }
 
 /// Repeats a call until it is answered. If the connection breaks, nobody knows what was done.
-async fn until_answered(admin: Admin, path: &str, body: &str) -> (u16, Value) {
+async fn until_answered(admin: AdminClient, path: &str, body: &str) -> (u16, Value) {
     let end = Instant::now() + 4 * TIMEOUT;
     loop {
         // A call without an answer may have moved some dead letters as well.

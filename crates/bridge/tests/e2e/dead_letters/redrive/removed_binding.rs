@@ -1,10 +1,9 @@
 //! Dead letters of a binding that was removed from the configuration.
 
-use bridge_testkit::{Mosquitto, PortLease, numbered, wait_for};
+use bridge_testkit::{Mosquitto, numbered, wait_for};
 use serde_json::{Value, json};
 
-use crate::admin::api::{Admin, installation};
-use crate::fixture::{BRIDGE, TIMEOUT, publish};
+use crate::fixture::{BridgeBuilder, GRANTING, SHORT_DEFERRAL, TIMEOUT, publish};
 
 const SENT: u64 = 12;
 
@@ -13,31 +12,29 @@ async fn i22_a_removed_binding_keeps_its_dead_letters_and_they_are_not_sent_else
     let source = Mosquitto::start().await;
     let stays = Mosquitto::start().await;
     let goes = Mosquitto::builder().acl("topic read #\n").start().await;
-    let port = PortLease::take();
-    let both = installation(&source, &[("stays", &stays), ("goes", &goes)], &port);
-    let mut bridge = both.bridge(BRIDGE).start().await;
-    let admin = Admin(port.port());
+    let urls = [("stays", stays.url()), ("goes", goes.url())];
+    let builder = BridgeBuilder::fan_out(&source.url(), &urls, SHORT_DEFERRAL);
+    let mut bridge = builder.with_admin().start().await;
+    let admin = bridge.admin();
     publish(source.port(), (0..SENT).map(|n| numbered("t", n, 64))).await;
     wait_for("all are dead letters", TIMEOUT, async || {
         let page = admin.get("/dead-letters").await;
         (page["total"] == SENT).then_some(())
     })
     .await;
-    bridge.sigterm();
-    assert!(bridge.wait().await.success());
+    bridge.stop().await;
 
     // Now the broker would accept the messages, but the binding is not in the configuration any
     // more.
-    goes.reload("topic readwrite #\n").await;
-    let config = std::fs::read_to_string(both.config_path()).unwrap();
+    goes.reload(GRANTING).await;
+    let config = bridge.yaml();
     let kept = config
         .lines()
         .filter(|line| !line.trim().starts_with("goes:"));
     let without: String = kept.flat_map(|line| [line, "\n"]).collect();
     assert!(!without.contains("goes"), "{without}");
-    std::fs::write(both.config_path(), without).unwrap();
-    bridge.relaunch();
-    bridge.ready().await;
+    std::fs::write(bridge.installation.config_path(), without).unwrap();
+    bridge.start_again().await;
 
     let page = admin.get("/dead-letters?binding=goes&limit=5").await;
     assert_eq!(
@@ -101,8 +98,7 @@ async fn i22_a_removed_binding_keeps_its_dead_letters_and_they_are_not_sent_else
     assert_eq!(admin.get("/dead-letters").await["total"], 0);
 
     bridge.kill().await;
-    bridge.relaunch();
-    bridge.ready().await;
+    bridge.start_again().await;
     assert_eq!(
         admin.get("/dead-letters").await["total"],
         0,

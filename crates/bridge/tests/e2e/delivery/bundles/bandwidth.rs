@@ -2,12 +2,11 @@
 //! figures; `--nocapture` prints them.
 
 use bridge_testkit::{
-    CertificateAuthority, Installation, Mosquitto, Proxy, RawPublish, SeededRng, TestConfig,
-    wait_for,
+    CertificateAuthority, Mosquitto, Proxy, RawPublish, SeededRng, TestConfig, wait_for,
 };
 
 use super::bundles;
-use crate::fixture::{BRIDGE, TIMEOUT, of_session, publish, subscriber};
+use crate::fixture::{Bridge, TIMEOUT, publish, subscriber};
 
 const DEVICES: u64 = 100;
 const ROUNDS: u64 = 30;
@@ -97,17 +96,20 @@ async fn in_bundles(readings: &[RawPublish], steps: &str, passing: usize) -> usi
         .cloud(format!("tls: {{ ca_file: {} }}", ca.display()))
         .route(steps)
         .binding("batch: { max_messages: 100, linger: 3s }");
-    let installation = Installation::new(&config);
-    let bridge = installation.bridge(BRIDGE).start().await;
+    let bridge = Bridge::start(&config).await;
     let mut subscriber = subscriber(line.cloud.port()).await;
     publish(plant.port(), readings.to_vec()).await;
     let bundles = bundles(&mut subscriber, passing).await;
     assert_eq!(bundles.concat().len(), passing);
     assert!(bundles.iter().all(|messages| messages.len() <= 100));
     wait_for("the session has counted each byte", TIMEOUT, async || {
-        let sent = of_session(&bridge, "bridge_session_sent_bytes_total", "cloud").await;
-        let received = of_session(&bridge, "bridge_session_received_bytes_total", "cloud").await;
-        let delivered = bridge.metrics().await.whole("bridge_delivered_total", &[]);
+        let sent = bridge
+            .of_session("bridge_session_sent_bytes_total", "cloud")
+            .await;
+        let received = bridge
+            .of_session("bridge_session_received_bytes_total", "cloud")
+            .await;
+        let delivered = bridge.metric("bridge_delivered_total", &[]).await;
         let are_equal = line.proxy.bytes().map(|bytes| bytes as u64) == [sent, received];
         (are_equal && delivered == Some(passing as u64)).then_some(())
     })

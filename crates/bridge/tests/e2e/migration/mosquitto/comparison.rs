@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use bridge_testkit::{
     BindingLedger, BridgeProcess, CertificateAuthority, ClientOptions, CutMode, Mosquitto,
-    PortLease, Proxy, RawClient, RawPublish, wait_for, wait_until,
+    PortLease, Proxy, RawClient, RawPublish, ScrapedMetrics, wait_for,
 };
 use tempfile::TempDir;
 
-use crate::fixture::{BRIDGE, RETAIN_AS_PUBLISHED, TIMEOUT};
+use crate::fixture::{BRIDGE, RETAIN_AS_PUBLISHED, TIMEOUT, eventually};
 
 const NO_LOCAL: u8 = 0x04;
 /// The user of brokers that need a login.
@@ -49,7 +49,7 @@ pub(super) struct WatchedBroker {
     pub(super) seen: Vec<RawPublish>,
 }
 
-pub(super) struct BridgedSite {
+pub(super) struct BridgedBrokers {
     /// The local broker first.
     pub(super) brokers: Vec<WatchedBroker>,
     lines: Vec<Proxy>,
@@ -92,7 +92,7 @@ async fn run_edited_result_of(
     (bridge.monitor_port(monitor.port()).spawn(), monitor)
 }
 
-impl BridgedSite {
+impl BridgedBrokers {
     /// Starts everything, with the lines to the remote brokers down.
     pub(super) async fn start(case: &BridgeCase, is_imported: bool) -> Self {
         let (folder, authority) = (tempfile::tempdir().unwrap(), CertificateAuthority::new());
@@ -208,7 +208,7 @@ impl BridgedSite {
         let local = if self.bridge.is_some() { 0 } else { count };
         let lost = [local].into_iter().chain(std::iter::repeat(1));
         for ((broker, before), lost) in self.brokers.iter().zip(before).zip(lost) {
-            wait_until("a broker notices the outage", TIMEOUT, || {
+            eventually("a broker notices the outage", || {
                 broker.lost_connections() >= before + lost
             })
             .await;
@@ -256,8 +256,9 @@ impl BridgedSite {
     pub(super) async fn settle(&mut self) {
         let mut quiet = 0;
         for _ in 0..20 {
-            let seen = |site: &Self| {
-                site.brokers
+            let seen = |bridged: &Self| {
+                bridged
+                    .brokers
                     .iter()
                     .map(|broker| broker.seen.len())
                     .sum::<usize>()
@@ -389,7 +390,7 @@ fn login_and_certificates(authority: &CertificateAuthority) -> String {
 }
 
 /// Each route with its binding.
-fn bindings(metrics: &bridge_testkit::ScrapedMetrics) -> Vec<(String, String)> {
+fn bindings(metrics: &ScrapedMetrics) -> Vec<(String, String)> {
     let depths = metrics
         .samples()
         .iter()

@@ -1,15 +1,15 @@
 //! The line is cut, each broker restarts, and our bridge is killed. Wherever it then does worse than
 //! Mosquitto's bridge, `import` must have said so.
 
-use super::comparison::{BridgeCase, BridgedSite};
+use super::comparison::{BridgeCase, BridgedBrokers};
 use super::{Observations, publish_everywhere, record};
 
 /// The last retained message has QoS 0, which no broker keeps for an absent client.
 const KINDS: [(u8, bool); 5] = [(0, false), (1, false), (2, false), (1, true), (0, true)];
 
 async fn observe(case: &BridgeCase, is_imported: bool) -> (Observations, String) {
-    let mut site = BridgedSite::start(case, is_imported).await;
-    site.connect().await;
+    let mut bridged = BridgedBrokers::start(case, is_imported).await;
+    bridged.connect().await;
     let mut all = Observations::new();
     for phase in [
         "live",
@@ -20,35 +20,35 @@ async fn observe(case: &BridgeCase, is_imported: bool) -> (Observations, String)
         "end",
     ] {
         if phase == "cut" || phase.ends_with("restart") {
-            site.disconnect().await;
+            bridged.disconnect().await;
         }
-        match (phase, site.process()) {
+        match (phase, bridged.process()) {
             // The worst case: the publishers are back before our bridge.
             ("local-restart", Some(bridge)) => bridge.pause(),
             ("kill", Some(bridge)) => drop(bridge.kill().await),
             _ => {}
         }
         if phase.ends_with("restart") {
-            site.brokers[usize::from(phase == "remote-restart")]
+            bridged.brokers[usize::from(phase == "remote-restart")]
                 .restart()
                 .await;
         }
-        publish_everywhere(&mut site, case, phase, &KINDS).await;
-        match (phase, site.process()) {
+        publish_everywhere(&mut bridged, case, phase, &KINDS).await;
+        match (phase, bridged.process()) {
             ("local-restart", Some(bridge)) => bridge.resume(),
             ("kill", Some(bridge)) => bridge.relaunch(),
             _ => {}
         }
-        site.connect().await;
+        bridged.connect().await;
         let mut seen = Observations::new();
-        record(&mut site, &mut seen, "retains", true).await;
+        record(&mut bridged, &mut seen, "retains", true).await;
         // It is no merit of Mosquitto to repeat or to keep the value of an earlier phase.
         seen.retain(|what, _| what.contains("plain") || what.contains(&format!(" {phase} ")));
         for (what, times) in seen {
             *all.entry(what).or_default() += times;
         }
     }
-    (all, site.report())
+    (all, bridged.report())
 }
 
 /// The words with which `import` announces that this observation can be missing.

@@ -3,9 +3,9 @@
 use std::fs;
 use std::process::Command;
 
-use bridge_testkit::{BridgeProcess, Mosquitto, PortLease, RawPublish, wait_for, wait_until};
+use bridge_testkit::{BridgeProcess, Mosquitto, PortLease, RawPublish, wait_for};
 
-use crate::fixture::{BRIDGE, TIMEOUT, publish, subscriber, values_below};
+use crate::fixture::{BRIDGE, TIMEOUT, eventually, publish, subscriber, values_below};
 
 async fn write(broker: &Mosquitto, name: &str, payload: &'static str) {
     publish(
@@ -77,10 +77,7 @@ async fn switch(options: &str, persistence: bool) {
             .arg(&file)
     };
     let mut recorder = command("record-values").spawn();
-    wait_until("it records", TIMEOUT, || {
-        recorder.output().contains("recording")
-    })
-    .await;
+    eventually("it records", || recorder.output().contains("recording")).await;
     write(&local, "busy", "later").await;
     until_both_have(
         [&local, &remote],

@@ -4,13 +4,11 @@ use std::fs;
 use std::ops::Range;
 use std::path::Path;
 
-use bridge_testkit::{
-    BindingLedger, BridgeProcess, Installation, Mosquitto, Postgres, RawPublish, wait_for,
-};
+use bridge_testkit::{BindingLedger, Mosquitto, Postgres, RawPublish, wait_for};
 use serde_json::{Value, json};
 
 use super::{copy, releases};
-use crate::fixture::{BRIDGE, TIMEOUT, assert_no_more, publish, subscriber, tested_program};
+use crate::fixture::{Bridge, BridgeBuilder, TIMEOUT, assert_no_more, publish, subscriber};
 
 const METERS: [u32; 2] = [1, 2];
 /// Each meter has one reading in each minute, and a window has ten minutes. So the old version
@@ -40,14 +38,14 @@ fn install(
     source: &Mosquitto,
     destination: &Mosquitto,
     database: Option<&Postgres>,
-) -> Installation {
+) -> BridgeBuilder {
     let (source, destination) = (source.url(), destination.url());
     let mode = database.map_or("persistent", |_| "exclusive");
     let store = database.map_or_else(String::new, |database| {
         let (url, password) = (database.url(), Postgres::PASSWORD);
         format!("store: {{ postgres: {{ url: '{url}', password: '{password}' }} }}")
     });
-    Installation::with(|monitor| {
+    BridgeBuilder::new(&|monitor| {
         format!(
             "bridge: {{ id: test, instance_id: edge }}
 data_dir: data
@@ -73,8 +71,8 @@ routes:
 }
 
 /// Starts a program, and waits for its subscription. A standby is ready without one.
-async fn start(installation: &Installation, program: &str) -> BridgeProcess {
-    let mut bridge = installation.bridge(program).start().await;
+async fn start(builder: BridgeBuilder) -> Bridge {
+    let mut bridge = builder.start().await;
     wait_for("the source is connected", TIMEOUT, async || {
         let metrics = bridge.metrics().await;
         let connected = metrics.whole("bridge_session_connected", &[("session", "plant")]);
@@ -87,44 +85,45 @@ async fn start(installation: &Installation, program: &str) -> BridgeProcess {
 
 /// Writes the data folder and the dump of a release.
 pub(super) async fn keep(release: &Path) {
-    let installation = fill(release, None).await;
-    copy(&installation.data_dir(), &release.join("windows"));
+    let bridge = fill(release, None).await;
+    copy(&bridge.installation.data_dir(), &release.join("windows"));
     let database = Postgres::start().await;
     fill(release, Some(&database)).await;
     fs::write(release.join("windows.sql"), database.dump().await).unwrap();
 }
 
 /// Runs the release while its destination is unavailable.
-async fn fill(release: &Path, database: Option<&Postgres>) -> Installation {
+async fn fill(release: &Path, database: Option<&Postgres>) -> Bridge {
     let (source, mut destination) = tokio::join!(Mosquitto::start(), Mosquitto::start());
-    let installation = install(&source, &destination, database);
+    let builder = install(&source, &destination, database);
     if release.ends_with("0.1.0") {
-        installation.edit(|text| text.replace(MAX_AGE, ""));
+        builder.installation.edit(|text| text.replace(MAX_AGE, ""));
     }
     destination.stop().await;
-    let mut bridge = start(&installation, &tested_program()).await;
+    let mut bridge = start(builder).await;
     publish(source.port(), readings(BEFORE)).await;
     for (binding, count) in [("raw", readings(BEFORE).count()), ("sums", METERS.len())] {
         let is_queued = |ledger: &BindingLedger| ledger.queued == count as u64;
-        BindingLedger::until(&bridge, ("all", binding), "all wait", TIMEOUT, is_queued).await;
+        bridge
+            .until_at(("all", binding), "all wait", is_queued)
+            .await;
     }
-    bridge.sigterm();
-    assert!(bridge.wait().await.success());
-    installation
+    bridge.stop().await;
+    bridge
 }
 
 /// Runs this version on the data of a release, and compares all that arrives with the readings.
 async fn upgrade(release: &Path, database: Option<&Postgres>) {
     let (source, destination) = tokio::join!(Mosquitto::start(), Mosquitto::start());
-    let installation = install(&source, &destination, database);
+    let builder = install(&source, &destination, database);
     if let Some(database) = database {
         let dump = fs::read_to_string(release.join("windows.sql")).unwrap();
         database.sql(&dump).await;
     } else {
-        copy(&release.join("windows"), &installation.data_dir());
+        copy(&release.join("windows"), &builder.installation.data_dir());
     }
     let mut arrivals = subscriber(destination.port()).await;
-    let mut bridge = start(&installation, BRIDGE).await;
+    let mut bridge = start(builder).await;
     publish(source.port(), readings(AFTER)).await;
 
     let sent: Vec<_> = readings(BEFORE.start..AFTER.end).collect();
@@ -148,8 +147,7 @@ async fn upgrade(release: &Path, database: Option<&Postgres>) {
             release.display()
         );
     }
-    bridge.sigterm();
-    assert!(bridge.wait().await.success());
+    bridge.stop().await;
     assert_no_more(destination.port(), &mut arrivals).await;
 }
 
@@ -167,6 +165,7 @@ async fn a_data_folder_with_a_backlog_and_open_windows_is_upgraded_without_loss(
     }
 }
 
+#[cfg(feature = "postgres")]
 #[tokio::test]
 async fn a_database_with_a_backlog_and_open_windows_is_upgraded_without_loss() {
     for release in releases() {

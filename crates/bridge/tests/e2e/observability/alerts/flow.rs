@@ -7,12 +7,12 @@ use std::time::Duration;
 use bridge_runtime::ConditionType as Type;
 use bridge_testkit::systems::HttpApp;
 use bridge_testkit::{
-    Behaviour, Installation, Mosquitto, RawClient, RawPublish, ScriptedBroker, TestConfig,
+    Behaviour, Mosquitto, RawClient, RawPublish, ScriptedBroker, TestConfig, wait_for,
 };
 
 use super::views::{Views, admin_section, command, with_admin};
 use super::{answering, fires};
-use crate::fixture::{BRIDGE, Line, Withholding, publish, until_live};
+use crate::fixture::{Bridge, BridgeBuilder, Fixture, TIMEOUT, Withholding, publish};
 
 pub(super) async fn all(views: &Views) {
     tokio::join!(
@@ -31,7 +31,7 @@ pub(super) async fn all(views: &Views) {
     );
 }
 
-fn messages(topic: &str, count: usize) -> impl Iterator<Item = RawPublish> {
+fn numbers(topic: &str, count: usize) -> impl Iterator<Item = RawPublish> {
     (0..count).map(move |n| RawPublish::new(topic, n.to_string()))
 }
 
@@ -42,20 +42,18 @@ async fn full_queue(views: &Views) {
     cloud.stop().await;
     let archive = "  archive:\n    from: { session: plant, topics: [a] }\n    \
                    bindings: { cloud: { session: cloud, queue: { max_entries: 5 } } }\n";
-    let installation = Installation::with(|port| {
-        let (admin, plant, cloud, near) = (admin_section(), source.url(), cloud.url(), near.url());
-        format!(
-            "bridge: {{ id: test }}\ndata_dir: data\nmonitor: {{ listen: '127.0.0.1:{port}' }}\n{admin}\n\
+    let (admin, plant, cloud, near) = (admin_section(), source.url(), cloud.url(), near.url());
+    let builder = BridgeBuilder::from_yaml(&format!(
+        "{admin}\n\
              sessions:\n  plant: {{ url: '{plant}', client_id: a }}\n  \
              cloud: {{ url: '{cloud}', client_id: b }}\n  near: {{ url: '{near}', client_id: c }}\n\
              routes:\n{archive}  alarms:\n    from: {{ session: plant, topics: [b] }}\n    \
              bindings: {{ near: {{ session: near }} }}\n"
-        )
-    });
-    let bridge = installation.bridge(BRIDGE).start().await;
+    ));
+    let bridge = builder.start().await;
     let (prometheus, port) = (&views.prometheus, bridge.monitor_port());
     prometheus.watch(port);
-    publish(source.port(), messages("a", 10)).await;
+    publish(source.port(), numbers("a", 10)).await;
     views
         .show(
             &bridge,
@@ -81,7 +79,9 @@ async fn full_queue(views: &Views) {
         .until("BridgeMessagesStopped", Some(port), true)
         .await;
     fires(prometheus, port, "BridgeQueueFull", async || {
-        installation.edit(|file| file.replace(archive, "") + "removed: [archive/cloud]\n");
+        bridge
+            .installation
+            .edit(|file| file.replace(archive, "") + "removed: [archive/cloud]\n");
         bridge.sighup();
     })
     .await;
@@ -99,50 +99,48 @@ async fn full_queue(views: &Views) {
 }
 
 async fn retired(views: &Views) {
-    let mut line = Line::start(with_admin).await;
-    line.destination.stop().await;
-    line.publish(messages("a", 3)).await;
-    line.queued(3).await;
+    let mut env = Fixture::start(with_admin).await;
+    env.destination.stop().await;
+    env.publish(numbers("a", 3)).await;
+    env.queued(3).await;
     let successor = "      next: { session: cloud, add_prefix: next/ }";
-    line.installation
+    env.installation
         .edit(|file| format!("{file}        retired: true\n{successor}\n"));
-    views.show(&line.bridge, Type::Retiring, "all/out").await;
-    line.destination.restart().await;
-    views.show(&line.bridge, Type::Removable, "all/out").await;
-    views.end(&line.bridge, Type::Retiring).await;
+    views.show(&env.bridge, Type::Retiring, "all/out").await;
+    env.destination.restart().await;
+    views.show(&env.bridge, Type::Removable, "all/out").await;
+    views.end(&env.bridge, Type::Retiring).await;
     let old = "      out:\n        session: cloud\n        retired: true\n";
-    line.installation.edit(|file| file.replace(old, ""));
-    views.end(&line.bridge, Type::Removable).await;
+    env.replace(old, "");
+    views.end(&env.bridge, Type::Removable).await;
 }
 
 async fn unrecognised_replays(views: &Views) {
-    let mut line = Line::start(|config| {
+    let mut env = Fixture::start(|config| {
         let config = with_admin(config).topics(&["v/#"]);
         config.plant("protocol: 3.1.1").plant("bridge_bit: true")
     })
     .await;
-    line.bridge.kill().await;
-    line.publish([RawPublish::new("v/a", "1").retained()]).await;
-    line.installation
-        .edit(|file| file.replace("topics:", "retained_replays: skip, topics:"));
-    line.bridge.relaunch();
+    env.bridge.kill().await;
+    env.publish([RawPublish::new("v/a", "1").retained()]).await;
+    env.replace("topics:", "retained_replays: skip, topics:");
+    env.bridge.relaunch();
     views
-        .show(&line.bridge, Type::ReplaysUnrecognised, "cannot skip")
+        .show(&env.bridge, Type::ReplaysUnrecognised, "cannot skip")
         .await;
 }
 
 /// The broker has a backlog for a filter that the file has lost.
 async fn unrouted(views: &Views) {
-    let mut line = Line::start(|config| with_admin(config).topics(&["old/#"])).await;
-    line.bridge.kill().await;
-    line.publish(messages("old/a", 1)).await;
-    line.installation
-        .edit(|file| file.replace("old/#", "new/#"));
-    line.bridge.relaunch();
-    let (prometheus, port) = (&views.prometheus, line.bridge.monitor_port());
+    let mut env = Fixture::start(|config| with_admin(config).topics(&["old/#"])).await;
+    env.bridge.kill().await;
+    env.publish(numbers("old/a", 1)).await;
+    env.replace("old/#", "new/#");
+    env.bridge.relaunch();
+    let (prometheus, port) = (&views.prometheus, env.bridge.monitor_port());
     prometheus.watch(port);
     views
-        .show(&line.bridge, Type::MessagesUnrouted, "no route")
+        .show(&env.bridge, Type::MessagesUnrouted, "no route")
         .await;
     prometheus
         .until("BridgeMessagesDropped", Some(port), true)
@@ -150,13 +148,13 @@ async fn unrouted(views: &Views) {
 }
 
 async fn failing_step(views: &Views) {
-    let line = Line::start(|config| with_admin(config.route("steps: [filter: .on]"))).await;
-    line.publish(vec![RawPublish::new("t/a", "{}"); 3]).await;
+    let env = Fixture::start(|config| with_admin(config.route("steps: [filter: .on]"))).await;
+    env.publish(vec![RawPublish::new("t/a", "{}"); 3]).await;
     let failing = "a step fails on each new message of all/out";
-    views.show(&line.bridge, Type::StepFailing, failing).await;
-    line.publish([RawPublish::new("t/a", r#"{"on": true}"#)])
+    views.show(&env.bridge, Type::StepFailing, failing).await;
+    env.publish([RawPublish::new("t/a", r#"{"on": true}"#)])
         .await;
-    views.end(&line.bridge, Type::StepFailing).await;
+    views.end(&env.bridge, Type::StepFailing).await;
 }
 
 /// Every message is refused.
@@ -167,9 +165,8 @@ async fn refusing(views: &Views) {
     let config = config
         .route("delivery: outbox")
         .binding("deferred: { retry_interval: 1s }");
-    let installation = Installation::new(&with_admin(config));
-    let bridge = installation.bridge(BRIDGE).start().await;
-    publish(source.port(), messages("a", 5)).await;
+    let bridge = Bridge::start(&with_admin(config)).await;
+    publish(source.port(), numbers("a", 5)).await;
     let refusing = "destination cloud refuses all messages of all/out: not_authorized (0x87)";
     views
         .show(&bridge, Type::DestinationRefusing, refusing)
@@ -185,10 +182,9 @@ async fn refusing(views: &Views) {
 async fn stalled(views: &Views) {
     let (source, destination) = (Mosquitto::start().await, Withholding::start().await);
     let config = TestConfig::between(source.url(), destination.broker.url());
-    let installation = Installation::new(&with_admin(config.cloud("answer_timeout: 10m")));
-    let bridge = installation.bridge(BRIDGE).start().await;
-    until_live(&bridge, "all/out", 1).await;
-    publish(source.port(), messages("a", 1)).await;
+    let bridge = Bridge::start(&with_admin(config.cloud("answer_timeout: 10m"))).await;
+    bridge.until_live("all/out", 1).await;
+    publish(source.port(), numbers("a", 1)).await;
     views
         .show(
             &bridge,
@@ -202,26 +198,22 @@ async fn stalled(views: &Views) {
 
 /// A backlog may leave at two messages a second, and then five a second arrive.
 async fn slow(views: &Views) {
-    let mut line =
-        Line::start(|config| with_admin(config).binding("catch_up: { rate: 2/s }")).await;
-    line.destination.stop().await;
-    line.publish(messages("a", 500)).await;
-    line.queued(500).await;
+    let mut env =
+        Fixture::start(|config| with_admin(config).binding("catch_up: { rate: 2/s }")).await;
+    env.destination.stop().await;
+    env.publish(numbers("a", 500)).await;
+    env.queued(500).await;
     // Only messages that have waited for five seconds are sent at that rate.
-    bridge_testkit::wait_for("the backlog is old", crate::fixture::TIMEOUT, async || {
-        let age = line
-            .bridge
-            .metrics()
-            .await
-            .whole("bridge_queue_oldest_age_seconds", &[])?;
+    wait_for("the backlog is old", TIMEOUT, async || {
+        let age = env.metric("bridge_queue_oldest_age_seconds", &[]).await?;
         (age > 7).then_some(())
     })
     .await;
-    line.destination.restart().await;
+    env.destination.restart().await;
     views
-        .show(&line.bridge, Type::CatchingUp, "sent at 2 per second")
+        .show(&env.bridge, Type::CatchingUp, "sent at 2 per second")
         .await;
-    let mut client = RawClient::connect(line.source.port(), "steady")
+    let mut client = RawClient::connect(env.source.port(), "steady")
         .await
         .unwrap();
     let steady = async {
@@ -232,30 +224,30 @@ async fn slow(views: &Views) {
         }
     };
     tokio::select! {
-        () = views.show(&line.bridge, Type::QueueGrowing, "and its queue will be full in about") => {}
+        () = views.show(&env.bridge, Type::QueueGrowing, "and its queue will be full in about") => {}
         () = steady => {}
     }
-    views.end(&line.bridge, Type::QueueGrowing).await;
+    views.end(&env.bridge, Type::QueueGrowing).await;
 }
 
 /// A device with a wrong clock has more alarms than the memory takes.
 async fn steps(views: &Views) {
     let steps = r#"steps: [time: '0', split: 'range(1000) + .', alarm: { raise: 'true', for: 1h, key: '"\(.) \($topic)"' }]"#;
-    let line = Line::start(|config| {
+    let env = Fixture::start(|config| {
         with_admin(config)
             .route(steps)
             .top("limits: { memory: 64 MiB }")
     })
     .await;
     let topic = "t".repeat(900);
-    line.publish((0..5).map(|n| RawPublish::new(&topic, (n * 1_000).to_string())))
+    env.publish((0..5).map(|n| RawPublish::new(&topic, (n * 1_000).to_string())))
         .await;
     views
-        .show(&line.bridge, Type::WrongClock, "have a wrong clock")
+        .show(&env.bridge, Type::WrongClock, "have a wrong clock")
         .await;
     views
         .show(
-            &line.bridge,
+            &env.bridge,
             Type::StepMemoryFull,
             "have no memory for more state",
         )
@@ -266,8 +258,9 @@ async fn steps(views: &Views) {
 async fn silent(views: &Views) {
     let source = Mosquitto::builder().acl("topic readwrite #").start().await;
     let every = |config| with_admin(config).route("expect_every: 2s");
-    let line = Line::between(source, Mosquitto::start().await, every).await;
-    let mut client = RawClient::connect(line.source.port(), "steady")
+    let builder = Fixture::builder(every);
+    let env = builder.between(source, Mosquitto::start().await).await;
+    let mut client = RawClient::connect(env.source.port(), "steady")
         .await
         .unwrap();
     let steady = async {
@@ -278,22 +271,22 @@ async fn silent(views: &Views) {
         }
     };
     let withdraw = async {
-        line.drained(1).await;
-        line.source.reload("topic write #").await;
+        env.drained(1).await;
+        env.source.reload("topic write #").await;
         views
             .show(
-                &line.bridge,
+                &env.bridge,
                 Type::RouteSilent,
                 "no message arrives from source plant for all/out",
             )
             .await;
-        let status = command(&line.bridge, &["status"]).await.unwrap();
+        let status = command(&env.bridge, &["status"]).await.unwrap();
         assert!(
             status.contains("last received") && !status.contains("nothing since the start"),
             "{status}"
         );
-        line.source.reload("topic readwrite #").await;
-        views.end(&line.bridge, Type::RouteSilent).await;
+        env.source.reload("topic readwrite #").await;
+        views.end(&env.bridge, Type::RouteSilent).await;
     };
     tokio::select! {
         () = withdraw => {}
@@ -318,8 +311,7 @@ async fn not_subscribed(views: &Views) {
     let destination = ScriptedBroker::accepting().await;
     let config = TestConfig::between(source.url(), destination.url());
     let patient = config.plant("answer_timeout: 10m").plant("keep_alive: 10m");
-    let installation = Installation::new(&with_admin(patient));
-    let bridge = installation.bridge(BRIDGE).spawn();
+    let bridge = Bridge::builder(&with_admin(patient)).spawn();
     views
         .show(
             &bridge,
@@ -336,12 +328,12 @@ async fn overloaded(views: &Views) {
     let (source, app) = (Mosquitto::start().await, HttpApp::start().await);
     let url = format!("http://127.0.0.1:{}/", app.port());
     let config = with_admin(TestConfig::between(source.url(), url));
-    let installation =
-        Installation::with(|port| config.to_yaml(port).replace("client_id: bridge-cloud", ""));
-    let bridge = installation.bridge(BRIDGE).start().await;
-    until_live(&bridge, "all/out", 1).await;
+    let builder =
+        BridgeBuilder::new(&|port| config.to_yaml(port).replace("client_id: bridge-cloud", ""));
+    let bridge = builder.start().await;
+    bridge.until_live("all/out", 1).await;
     app.answer(|_, _| "429 No\nretry-after: 5\n\nslow down".to_owned());
-    publish(source.port(), messages("a", 1)).await;
+    publish(source.port(), numbers("a", 1)).await;
     views
         .show(
             &bridge,

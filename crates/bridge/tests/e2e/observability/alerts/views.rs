@@ -8,8 +8,7 @@ use bridge_testkit::browser::{Browser, ENTER};
 use bridge_testkit::{BridgeProcess, Prometheus, TestConfig, wait_for};
 use serde_json::Value;
 
-use crate::admin::api::{Admin, TOKEN};
-use crate::fixture::{BRIDGE, TIMEOUT};
+use crate::fixture::{AdminClient, BRIDGE, TIMEOUT, TOKEN};
 
 /// Prometheus and a browser, which look at many bridges.
 pub(super) struct Views {
@@ -57,7 +56,7 @@ pub(super) async fn command(bridge: &BridgeProcess, args: &[&str]) -> Option<Str
 /// The conditions of this type, as the API has them.
 pub(super) async fn conditions(bridge: &BridgeProcess, kind: ConditionType) -> Option<Vec<Value>> {
     let port = admin_url(bridge).await.rsplit(':').next()?.parse().ok()?;
-    let answer = Admin(port)
+    let answer = AdminClient(port)
         .try_ask_within(TIMEOUT, "GET", "/conditions", "")
         .await
         .ok()?;

@@ -1,11 +1,11 @@
 //! A pair whose lease is in a real API server of Kubernetes. `cargo xtask containers` runs these tests.
 
-use bridge_testkit::{Installation, MessageCollector, Mosquitto, TestConfig, numbered, wait_until};
+use bridge_testkit::{Installation, MessageCollector, Mosquitto, TestConfig, numbered};
 
 use super::pair::{Destination, Pair};
 use super::store::{Away, Store};
 use super::{LEASE_TTL, killed_under_load, some_more};
-use crate::fixture::{BRIDGE, TIMEOUT, publish};
+use crate::fixture::{BRIDGE, Bridge, TIMEOUT, eventually, publish};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long suite: it needs Kubernetes"]
@@ -47,16 +47,11 @@ async fn a_pod_with_an_empty_data_folder_knows_the_subscriptions_by_the_lease() 
             .topics(&[filter])
             .top(store.config(LEASE_TTL))
             .plant("session_mode: exclusive");
-        let installation = Installation::new(&config);
-        let bridge = installation
-            .bridge(BRIDGE)
-            .env("KUBECONFIG", store.kubeconfig());
-        let bridge = bridge.start().await;
-        wait_until("it has subscribed", TIMEOUT, || {
-            source.log().contains(filter)
-        })
-        .await;
-        (bridge, installation)
+        let builder =
+            Bridge::builder(&config).process(|it| it.env("KUBECONFIG", store.kubeconfig()));
+        let bridge = builder.start().await;
+        eventually("it has subscribed", || source.log().contains(filter)).await;
+        bridge
     };
     let send = async |numbers: std::ops::Range<u64>| {
         publish(
@@ -65,15 +60,14 @@ async fn a_pod_with_an_empty_data_folder_knows_the_subscriptions_by_the_lease() 
         )
         .await;
     };
-    let (mut old, _folder) = pod("s/temp/+").await;
+    let mut old = pod("s/temp/+").await;
     send(0..1).await;
     collector.until(1, TIMEOUT).await;
-    old.sigterm();
-    old.wait().await;
+    old.stop().await;
     send(1..100).await;
 
     let _new = pod("s/#").await;
-    wait_until("the old filter is unsubscribed", TIMEOUT, || {
+    eventually("the old filter is unsubscribed", || {
         let log = source.log();
         log.contains("\ts/temp/+\n")
     })

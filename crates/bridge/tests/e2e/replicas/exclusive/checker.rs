@@ -53,13 +53,13 @@ pub(crate) fn on_the_wire(events: &[Event], brokers: &[Broker]) -> Vec<String> {
 
 /// One line of the log of a replica.
 #[derive(Debug, Clone)]
-struct Line {
+struct LogLine {
     at: String,
     event: String,
     fields: Value,
 }
 
-impl Line {
+impl LogLine {
     /// The connection that the line is about.
     fn connection(&self) -> String {
         format!("{} {}", self.fields["session"], self.fields["role"])
@@ -67,13 +67,13 @@ impl Line {
 }
 
 /// The lines of a JSON log that have an event.
-fn lines(log: &str) -> Vec<Line> {
+fn lines(log: &str) -> Vec<LogLine> {
     let values = log.lines().map(|line| {
         serde_json::from_str::<Value>(line).unwrap_or_else(|error| panic!("{error}: {line}"))
     });
     values
         .filter_map(|fields| {
-            Some(Line {
+            Some(LogLine {
                 at: fields["timestamp"].as_str()?.to_owned(),
                 event: fields["event"].as_str()?.to_owned(),
                 fields,
@@ -82,8 +82,8 @@ fn lines(log: &str) -> Vec<Line> {
         .collect()
 }
 
-enum Said {
-    Line(Line),
+enum Entry {
+    Line(LogLine),
     Fault(What),
 }
 
@@ -99,15 +99,15 @@ pub(crate) fn in_the_logs(
     events: &[Event],
     sessions: &[&str],
 ) -> (Vec<String>, usize) {
-    let mut all: Vec<(String, Who, Said)> = Vec::new();
+    let mut all: Vec<(String, Who, Entry)> = Vec::new();
     for Event { at, who, what } in events {
         if matches!(what, What::Halted | What::Resumed | What::Ended) {
-            all.push((at.to_string(), *who, Said::Fault(*what)));
+            all.push((at.to_string(), *who, Entry::Fault(*what)));
         }
     }
     for (who, log) in logs {
         for line in lines(log) {
-            all.push((line.at.clone(), *who, Said::Line(line)));
+            all.push((line.at.clone(), *who, Entry::Line(line)));
         }
     }
     // All times have the same format (RFC 3339 in UTC with milliseconds), so they can be sorted as
@@ -119,23 +119,23 @@ pub(crate) fn in_the_logs(
     let mut holds: BTreeMap<Who, u64> = BTreeMap::new();
     let mut connected: BTreeMap<Who, BTreeSet<String>> = BTreeMap::new();
     let mut excused = BTreeSet::new();
-    for (at, who, said) in &all {
-        let line = match said {
-            Said::Fault(What::Halted) => {
+    for (at, who, entry) in &all {
+        let line = match entry {
+            Entry::Fault(What::Halted) => {
                 excused.insert(*who);
                 continue;
             }
-            Said::Fault(What::Resumed) => {
+            Entry::Fault(What::Resumed) => {
                 excused.remove(who);
                 continue;
             }
-            Said::Fault(_) => {
+            Entry::Fault(_) => {
                 excused.remove(who);
                 connected.remove(who);
                 holds.remove(who);
                 continue;
             }
-            Said::Line(line) => line,
+            Entry::Line(line) => line,
         };
         let exclusive = line.fields["session"]
             .as_str()

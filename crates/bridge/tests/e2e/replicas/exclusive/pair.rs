@@ -4,20 +4,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bridge_testkit::{
-    BindingLedger, BridgeProcess, FeedLoad, Feeder, Installation, MessageCollector, Mosquitto,
-    PortLease, TestConfig, http, wait_for, wait_until,
+    BindingLedger, FeedLoad, Feeder, MessageCollector, Mosquitto, TestConfig, http, wait_for,
 };
 use serde_json::Value;
 
-use super::LEASE_TTL;
-use super::checker;
 use super::record::{Record, Tap, What, Who};
 use super::store::Store;
-use crate::admin::site::{Said, run};
-use crate::fixture::{BRIDGE, TIMEOUT};
-
-/// The admin token of both replicas.
-const TOKEN: &str = "swordfish-0123456789abcdef";
+use super::{LEASE_TTL, checker};
+use crate::fixture::{Bridge, TIMEOUT, eventually};
 
 /// The mode of the destination session.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -28,10 +22,8 @@ pub(crate) enum Destination {
 }
 
 pub(crate) struct Instance {
-    pub(crate) bridge: BridgeProcess,
+    bridge: Bridge,
     _taps: [Tap; 2],
-    admin: PortLease,
-    installation: Installation,
 }
 
 /// Two replicas between two brokers.
@@ -63,28 +55,24 @@ impl Pair {
         for who in Who::BOTH {
             let to_source = Tap::start(&record, who, "source", source.port()).await;
             let to_destination = Tap::start(&record, who, "destination", destination.port()).await;
-            let admin = PortLease::take();
             let cloud = match kind {
                 Destination::Exclusive => "session_mode: exclusive",
                 Destination::OfEach => "client_id_suffix: nonce",
             };
             let config = TestConfig::between(to_source.url(), to_destination.url())
                 .top(store.config(ttl))
-                .top(format!(
-                    "admin: {{ listen: \"127.0.0.1:{}\", token: {TOKEN} }}",
-                    admin.port()
-                ))
                 .plant("session_mode: exclusive")
                 .cloud(cloud);
-            let installation = Installation::new(&config);
             // A standby is ready as well, so this does not wait for the other replica.
-            let bridge = installation.bridge(BRIDGE).args(["--log-format", "json"]);
-            let bridge = bridge.env("KUBECONFIG", store.kubeconfig());
+            let builder = Bridge::builder(&config).with_admin().process(|it| {
+                let it = it
+                    .args(["--log-format", "json"])
+                    .env("KUBECONFIG", store.kubeconfig());
+                it.ready_path(store.ready_path())
+            });
             let instance = Instance {
-                bridge: bridge.ready_path(store.ready_path()).start().await,
+                bridge: builder.start().await,
                 _taps: [to_source, to_destination],
-                admin,
-                installation,
             };
             instances.insert(who, instance);
         }
@@ -99,11 +87,11 @@ impl Pair {
         }
     }
 
-    pub(crate) fn bridge(&self, who: Who) -> &BridgeProcess {
+    pub(crate) fn bridge(&self, who: Who) -> &Bridge {
         &self.instances[&who].bridge
     }
 
-    pub(crate) fn bridge_mut(&mut self, who: Who) -> &mut BridgeProcess {
+    pub(crate) fn bridge_mut(&mut self, who: Who) -> &mut Bridge {
         &mut self.instances.get_mut(&who).unwrap().bridge
     }
 
@@ -132,53 +120,29 @@ impl Pair {
 
     /// The answer of the replica to `GET /api/v1/bridge`.
     pub(crate) async fn told(&self, who: Who) -> Value {
-        self.get(who, "/api/v1/bridge").await
+        self.bridge(who).admin().get("/bridge").await
     }
 
     /// The first condition of this type that the replica has now.
     pub(crate) async fn condition(&self, who: Who, kind: &str) -> Option<Value> {
-        let answer = self.get(who, "/api/v1/conditions").await;
+        let answer = self.bridge(who).admin().get("/conditions").await;
         let mut conditions = answer["items"].as_array().unwrap().iter();
         conditions.find(|it| it["type"] == kind).cloned()
     }
 
-    async fn get(&self, who: Who, path: &str) -> Value {
-        let bearer = format!("Bearer {TOKEN}");
-        let headers = [("authorization", bearer.as_str())];
-        let port = self.instances[&who].admin.port();
-        let asked = http::request(port, "GET", path, &headers, "").await;
-        serde_json::from_str(&asked.unwrap().body).unwrap()
-    }
-
     /// Puts a test message into the queue of the replica.
     pub(crate) async fn inject(&self, who: Who) {
-        let bearer = format!("Bearer {TOKEN}");
-        let headers = [
-            ("authorization", bearer.as_str()),
-            ("content-type", "application/json"),
-        ];
-        let port = self.instances[&who].admin.port();
-        let path = "/api/v1/routes/all/inject";
-        let asked = http::request(port, "POST", path, &headers, r#"{"topic":"t"}"#).await;
-        let answer = asked.unwrap();
+        let admin = self.bridge(who).admin();
+        let answer = admin
+            .ask("POST", "/routes/all/inject", r#"{"topic":"t"}"#)
+            .await;
         assert_eq!(answer.status, 200, "{}", answer.body);
     }
 
     /// Tells the replica to `pause` or to `resume` the binding, and returns its answer.
     pub(crate) async fn order(&self, who: Who, order: &str) -> http::Response {
-        let bearer = format!("Bearer {TOKEN}");
-        let headers = [("authorization", bearer.as_str())];
-        let port = self.instances[&who].admin.port();
-        let path = format!("/api/v1/bindings/all/out/{order}");
-        let asked = http::request(port, "POST", &path, &headers, "").await;
-        asked.unwrap()
-    }
-
-    /// Runs a command against the replica.
-    pub(crate) async fn command(&self, who: Who, words: &str) -> Said {
-        let url = format!("http://127.0.0.1:{}", self.instances[&who].admin.port());
-        let args: Vec<_> = words.split(' ').chain(["--url", &url]).collect();
-        run(&args, &[("BRIDGE_ADMIN_TOKEN", TOKEN)], b"").await
+        let path = format!("/bindings/all/out/{order}");
+        self.bridge(who).admin().ask("POST", &path, "").await
     }
 
     pub(crate) async fn until_active(&self, who: Who) {
@@ -193,17 +157,14 @@ impl Pair {
     pub(crate) async fn under_load(&self, messages: u64, begun: u64) -> Feeder {
         let load = FeedLoad { messages, size: 64 };
         let feeder = Feeder::start(self.source.port(), "t", load);
-        wait_until("it is under load", TIMEOUT, || {
-            self.collector.distinct() > begun
-        })
-        .await;
+        eventually("it is under load", || self.collector.distinct() > begun).await;
         feeder
     }
 
     /// Waits until the replica has delivered a message since its start.
     pub(crate) async fn until_delivering(&self, who: Who) {
         wait_for(&format!("{who:?} delivers"), TIMEOUT, async || {
-            let ledger = BindingLedger::of(&self.bridge(who).metrics().await, "all", "out");
+            let ledger = self.bridge(who).ledger().await;
             (ledger.delivered > 0).then_some(())
         })
         .await;
@@ -212,7 +173,7 @@ impl Pair {
     /// Waits until the replica has logged the event `times` times.
     pub(crate) async fn until_logged(&self, who: Who, event: &str, times: usize) {
         let what = format!("{who:?} says {event}, {times} times in all");
-        wait_until(&what, TIMEOUT, || self.logged(who, event) == times).await;
+        eventually(&what, || self.logged(who, event) == times).await;
     }
 
     pub(crate) async fn kill(&mut self, who: Who) {
@@ -223,9 +184,7 @@ impl Pair {
     }
 
     pub(crate) async fn terminate(&mut self, who: Who) {
-        self.bridge(who).sigterm();
-        let status = self.bridge_mut(who).wait().await;
-        assert_eq!(status.code(), Some(0), "{}", self.bridge(who).output());
+        self.bridge_mut(who).stop().await;
         self.record.note(who, What::Ended);
     }
 
@@ -244,15 +203,9 @@ impl Pair {
     pub(crate) async fn drained(&self, who: Who) {
         self.until_active(who).await;
         let what = "it has delivered everything";
-        let all = ("all", "out");
-        BindingLedger::until(
-            self.bridge(who),
-            all,
-            what,
-            TIMEOUT,
-            BindingLedger::is_drained,
-        )
-        .await;
+        self.bridge(who)
+            .until(what, BindingLedger::is_drained)
+            .await;
     }
 
     /// Makes each replica active once, so that it delivers its waiting messages. With an exclusive
@@ -262,16 +215,14 @@ impl Pair {
             let other = who.other();
             self.terminate(other).await;
             self.drained(who).await;
-            let bridge = self.bridge_mut(other);
-            bridge.relaunch();
-            bridge.ready().await;
+            self.bridge_mut(other).start_again().await;
         }
     }
 
     /// Changes the configuration files of both replicas, and waits until both use them.
     pub(crate) async fn reconfigure(&self, from: &str, to: &str) {
         for who in Who::BOTH {
-            let path = self.instances[&who].installation.config_path();
+            let path = self.bridge(who).installation.config_path();
             let before = std::fs::read_to_string(&path).unwrap();
             let after = before.replace(from, to);
             assert_ne!(before, after);

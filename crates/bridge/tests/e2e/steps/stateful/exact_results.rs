@@ -1,67 +1,42 @@
 //! Each reading counts once, and no alarm is missed or invented (I38).
 
 use bridge_testkit::readings::SparkplugNode;
-use bridge_testkit::{
-    Installation, Mosquitto, RawPacket, RawPublish, ScriptedBroker, TestConfig, wait_for,
-};
+use bridge_testkit::{Mosquitto, RawPacket, RawPublish, ScriptedBroker, TestConfig, wait_for};
 use serde_json::json;
 
-use super::{AVERAGES, FIRST, change, next, reading, until_merged};
-use crate::archive::{assert_says, command, output};
-use crate::fixture::{BRIDGE, Line, TIMEOUT, subscriber, until};
+use super::{AVERAGES, FIRST, add_a_paused_route, change, next, reading, until_merged};
+use crate::fixture::{Bridge, Fixture, TIMEOUT, assert_says, subscriber};
 
 const ARCHIVE: &str = "archive: { keep: 1h }";
 
-async fn until_status(place: &Installation, words: &str) -> String {
-    wait_for(words, TIMEOUT, async || {
-        Some(command(place, &["status"]).await.all()).filter(|it| it.contains(words))
-    })
-    .await
-}
-
 #[tokio::test]
 async fn i38_readings_behind_a_message_for_a_full_queue_count_once_after_a_restart() {
-    let mut line = Line::start(|config| config.topics(&["t/#"]).route(AVERAGES).top(ARCHIVE)).await;
-    let held = "routes:\n  held: { from: { session: plant, topics: [h] }, bindings: { out: { session: cloud, queue: { max_entries: 1 } } } }\n";
-    line.installation
-        .edit(|text| text.replace("routes:\n", held));
-    output(&line.installation, "reload").await;
-    output(&line.installation, "bindings pause held/out").await;
-    let mut receiver = line.subscriber().await;
+    let mut env =
+        Fixture::start(|config| config.topics(&["t/#"]).route(AVERAGES).top(ARCHIVE)).await;
+    add_a_paused_route(&env).await;
+    let mut receiver = env.subscriber().await;
     // The source gets its acknowledgements in order, so it keeps all readings.
     let readings = (0..10).map(|second| reading(second, second));
-    line.publish(
+    env.publish(
         vec![RawPublish::new("h", "1"); 2]
             .into_iter()
             .chain(readings),
     )
     .await;
-    wait_for("the readings are merged", TIMEOUT, async || {
-        let merged = line
-            .bridge
-            .metrics()
-            .await
-            .whole("bridge_step_merged_total", &[]);
-        (merged == Some(10)).then_some(())
-    })
-    .await;
+    env.until_metric("bridge_step_merged_total", &[], 10).await;
     // While it stops, the bridge would acknowledge the readings, if it could reach the source.
-    line.source.stop().await;
-    line.bridge.sigterm();
-    assert!(line.bridge.wait().await.success());
+    env.source.stop().await;
+    env.bridge.stop().await;
 
-    line.source.restart().await;
-    let bridge = line.installation.bridge(BRIDGE).start().await;
-    line.publish([reading(60, 0)]).await;
+    env.source.restart().await;
+    env.bridge.start_again().await;
+    env.publish([reading(60, 0)]).await;
     let result = json!({ "n": 10, "mean": 4.5 });
     assert_eq!(next(&mut receiver).await, result);
-    let repeats = bridge
-        .metrics()
-        .await
-        .whole("bridge_step_dropped_total", &[]);
+    let repeats = env.metric("bridge_step_dropped_total", &[]).await;
     assert_eq!(repeats, Some(10));
 
-    output(&line.installation, "resend --all --binding all/out --yes").await;
+    env.run("resend --all --binding all/out --yes").await;
     assert_eq!(
         next(&mut receiver).await,
         result,
@@ -89,8 +64,7 @@ async fn i38_an_alarm_follows_the_new_readings_behind_a_redelivery() {
     let (source, destination) = tokio::join!(ScriptedBroker::accepting(), Mosquitto::start());
     let config = TestConfig::between(source.url(), destination.url())
         .route("steps: [alarm: { raise: . > 80, clear: . < 75 }]");
-    let installation = Installation::new(&config);
-    let _bridge = installation.bridge(BRIDGE).start().await;
+    let _bridge = Bridge::start(&config).await;
     let mut receiver = subscriber(destination.port()).await;
     for reading in readings {
         source
@@ -109,7 +83,7 @@ async fn i38_an_alarm_follows_the_new_readings_behind_a_redelivery() {
 #[tokio::test]
 async fn i38_a_retired_route_or_binding_sends_its_open_windows_before_it_is_removable() {
     for is_of_binding in [false, true] {
-        let line = Line::start(|config| {
+        let env = Fixture::start(|config| {
             if is_of_binding {
                 config.binding(AVERAGES)
             } else {
@@ -117,10 +91,10 @@ async fn i38_a_retired_route_or_binding_sends_its_open_windows_before_it_is_remo
             }
         })
         .await;
-        let (mut receiver, place) = (line.subscriber().await, &line.installation);
-        line.publish([reading(0, 10), reading(1, 20)]).await;
-        until_merged(&line, 2).await;
-        place.edit(|text| {
+        let mut receiver = env.subscriber().await;
+        env.publish([reading(0, 10), reading(1, 20)]).await;
+        until_merged(&env, 2).await;
+        env.installation.edit(|text| {
             if is_of_binding {
                 text.replace(
                     "      out:\n",
@@ -130,13 +104,9 @@ async fn i38_a_retired_route_or_binding_sends_its_open_windows_before_it_is_remo
                 text.replace("  all:\n", "  all:\n    retired: true\n")
             }
         });
-        output(place, "reload").await;
-        until_status(place, "all/out is retired and empty").await;
-        let delivered = line
-            .bridge
-            .metrics()
-            .await
-            .whole("bridge_delivered_total", &[]);
+        env.run("reload").await;
+        env.until_status("all/out is retired and empty").await;
+        let delivered = env.metric("bridge_delivered_total", &[]).await;
         assert_eq!(delivered, Some(1));
         assert_eq!(next(&mut receiver).await, json!({ "n": 2, "mean": 15 }));
     }
@@ -145,9 +115,9 @@ async fn i38_a_retired_route_or_binding_sends_its_open_windows_before_it_is_remo
 #[tokio::test]
 async fn i38_an_alarm_behind_an_aggregate_sees_each_result_despite_stops_and_a_retirement() {
     let steps = "steps: [time: .t, aggregate: { every: 1m, value: .v, idle: 1h }, alarm: { raise: .mean > 80 }]";
-    let mut line = Line::start(|config| config.route(steps)).await;
-    let mut receiver = line.subscriber().await;
-    line.publish([reading(0, 90), reading(60, 10)]).await;
+    let mut env = Fixture::start(|config| config.route(steps)).await;
+    let mut receiver = env.subscriber().await;
+    env.publish([reading(0, 90), reading(60, 10)]).await;
     assert_eq!(change(&mut receiver).await, "t/a condition raised");
     // Each late reading corrects the mean. The stop usually comes before the alarm has seen that correction.
     // The values differ, because a reading that the broker delivers again counts only if no equal one was counted.
@@ -157,70 +127,63 @@ async fn i38_an_alarm_behind_an_aggregate_sees_each_result_despite_stops_and_a_r
         (0, "cleared"),
         (300, "raised"),
     ] {
-        line.publish([reading(1, value)]).await;
-        line.bridge.sigterm();
-        assert!(line.bridge.wait().await.success());
-        line.bridge = line.installation.bridge(BRIDGE).start().await;
+        env.publish([reading(1, value)]).await;
+        env.bridge.restart().await;
         assert_eq!(next(&mut receiver).await["state"], state);
     }
-    (line.installation).edit(|text| text.replace("  all:\n", "  all:\n    retired: true\n"));
-    output(&line.installation, "reload").await;
+    env.replace("  all:\n", "  all:\n    retired: true\n");
+    env.run("reload").await;
     assert_eq!(change(&mut receiver).await, "t/a condition cleared");
 }
 
 #[tokio::test]
 async fn a_removable_binding_with_windows_can_be_removed_while_another_one_has_open_windows() {
-    let line = Line::start(|config| config.binding(AVERAGES)).await;
-    let place = &line.installation;
+    let env = Fixture::start(|config| config.binding(AVERAGES)).await;
     let second = format!("      second: {{ session: cloud, {AVERAGES} }}\n");
     let retired = second.replace("session:", "retired: true, session:");
-    place.edit(|text| text.replace("      out:\n", &format!("{second}      out:\n")));
-    output(place, "reload").await;
-    line.publish([reading(0, 10)]).await;
-    until_merged(&line, 2).await;
-    place.edit(|text| text.replace(&second, &retired));
-    output(place, "reload").await;
-    until_status(place, "all/second is retired and empty").await;
-    place.edit(|text| text.replace(&retired, ""));
-    output(place, "reload").await;
+    env.replace("      out:\n", &format!("{second}      out:\n"));
+    env.run("reload").await;
+    env.publish([reading(0, 10)]).await;
+    until_merged(&env, 2).await;
+    env.replace(&second, &retired);
+    env.run("reload").await;
+    env.until_status("all/second is retired and empty").await;
+    env.replace(&retired, "");
+    env.run("reload").await;
 }
 
 #[tokio::test]
 async fn i38_a_resend_sends_whole_windows_and_none_that_a_gap_touches() {
     let steps = AVERAGES.replace("every: 1m", "every: 1s, lateness: 1s");
-    let mut line = Line::start(|config| config.route(&steps).top(ARCHIVE)).await;
-    let mut receiver = line.subscriber().await;
+    let mut env = Fixture::start(|config| config.route(&steps).top(ARCHIVE)).await;
+    let mut receiver = env.subscriber().await;
     let at = |seconds: f64, value: u64| {
         RawPublish::new("t/a", json!({ "t": seconds, "v": value }).to_string())
     };
-    line.publish([reading(0, 1)]).await;
-    until_merged(&line, 1).await;
-    output(&line.installation, "find --text v").await;
-    line.bridge.kill().await;
-    let _bridge = line.installation.bridge(BRIDGE).start().await;
+    env.publish([reading(0, 1)]).await;
+    until_merged(&env, 1).await;
+    env.run("find --text v").await;
+    env.bridge.kill().await;
+    env.bridge.start_again().await;
     // This window begins after the gap.
     let now = || std::time::UNIX_EPOCH.elapsed().unwrap().as_secs_f64();
     let start = (now() + 1.0).ceil();
     let is_over = async || (now() > start + 2.0).then_some(());
     wait_for("the window and its lateness are over", TIMEOUT, is_over).await;
-    line.publish([at(start, 10), at(start + 0.5, 770), at(start + 1.0, 0)])
+    env.publish([at(start, 10), at(start + 0.5, 770), at(start + 1.0, 0)])
         .await;
     let whole = json!({ "n": 2, "mean": 390 });
     assert_eq!(next(&mut receiver).await, json!({ "n": 1, "mean": 1 }));
     assert_eq!(next(&mut receiver).await, whole);
 
-    let resend = ["resend", "--binding", "all/out", "--yes"];
-    command(
-        &line.installation,
-        &[&resend[..], &["--where", ".v == 770"]].concat(),
-    )
-    .await;
+    let of_one = "resend --binding all/out --yes --where .v==770";
+    env.ask(of_one).await;
     assert_eq!(
         next(&mut receiver).await,
         whole,
         "one reading selects its window"
     );
-    let said = command(&line.installation, &[&resend[..], &["--all"]].concat()).await;
+    let said = env.ask("resend --binding all/out --yes --all").await;
     assert_says(
         &said.all(),
         &["incomplete_windows", "some windows get no result"],
@@ -231,9 +194,8 @@ async fn i38_a_resend_sends_whole_windows_and_none_that_a_gap_touches() {
         "and not the window before the kill"
     );
 
-    output(&line.installation, "delete --where .v==10 --yes").await;
-    let rest = [&resend[..], &["--where", ".v == 770"]].concat();
-    let said = command(&line.installation, &rest).await;
+    env.run("delete --where .v==10 --yes").await;
+    let said = env.ask(of_one).await;
     assert_says(&said.all(), &["exit 1", "incomplete_windows 1"]);
 }
 
@@ -242,9 +204,9 @@ async fn i38_the_resend_of_a_late_reading_of_a_counter_corrects_the_next_window_
     // The field `new` begins in the next window, so it has no reading before it.
     let steps = "steps: [time: .t, aggregate: { every: 1m, value: 'if .v > 80 then {v, new: 1} else {v} end', \
         kind: counter, lateness: 1s }, transform: .fields.v.increase]";
-    let line = Line::start(|config| config.route(steps).top(ARCHIVE)).await;
-    let (mut receiver, place) = (line.subscriber().await, &line.installation);
-    line.publish([
+    let env = Fixture::start(|config| config.route(steps).top(ARCHIVE)).await;
+    let mut receiver = env.subscriber().await;
+    env.publish([
         reading(0, 10),
         reading(120, 85),
         reading(180, 86),
@@ -254,10 +216,12 @@ async fn i38_the_resend_of_a_late_reading_of_a_counter_corrects_the_next_window_
     for increase in [0, 75, 1] {
         assert_eq!(next(&mut receiver).await, increase);
     }
-    until(&line.bridge, "the late reading", |it| it.dead_letters == 1).await;
-    place.edit(|text| text.replace("lateness: 1s", "lateness: 1h"));
-    output(place, "reload").await;
-    output(place, "resend --reason step_failed --binding all/out --yes").await;
+    env.until("the late reading", |it| it.dead_letters == 1)
+        .await;
+    env.replace("lateness: 1s", "lateness: 1h");
+    env.run("reload").await;
+    env.run("resend --reason step_failed --binding all/out --yes")
+        .await;
     for increase in [25, 50] {
         assert_eq!(next(&mut receiver).await, increase);
     }
@@ -265,21 +229,15 @@ async fn i38_the_resend_of_a_late_reading_of_a_counter_corrects_the_next_window_
 
 #[tokio::test]
 async fn i38_a_resend_sends_no_window_that_has_begun_before_the_archive() {
-    let mut line = Line::start(|config| config.route(AVERAGES)).await;
-    line.publish([reading(0, 1)]).await;
-    until_merged(&line, 1).await;
-    line.bridge.sigterm();
-    line.bridge.wait().await;
-    line.installation
-        .edit(|text| format!("{text}\n{ARCHIVE}\n"));
-    line.bridge = line.installation.bridge(BRIDGE).start().await;
-    line.publish([reading(1, 1), reading(60, 1)]).await;
-    until_merged(&line, 2).await;
-    let said = command(
-        &line.installation,
-        &["resend", "--all", "--binding", "all/out", "--yes"],
-    )
-    .await;
+    let mut env = Fixture::start(|config| config.route(AVERAGES)).await;
+    env.publish([reading(0, 1)]).await;
+    until_merged(&env, 1).await;
+    env.bridge.stop().await;
+    env.installation.edit(|text| format!("{text}\n{ARCHIVE}\n"));
+    env.bridge.start_again().await;
+    env.publish([reading(1, 1), reading(60, 1)]).await;
+    until_merged(&env, 2).await;
+    let said = env.ask("resend --all --binding all/out --yes").await;
     assert_says(&said.all(), &["incomplete_windows"]);
 }
 
@@ -287,8 +245,8 @@ async fn i38_a_resend_sends_no_window_that_has_begun_before_the_archive() {
 #[tokio::test]
 async fn known_failure_a_resend_of_one_of_two_readings_with_one_time_overwrites_the_other_point() {
     let steps = "steps: [time: .t, influx_line: { measurement: m, fields: '{v}' }]";
-    let line = Line::start(|config| config.route(steps).top(ARCHIVE)).await;
-    let mut receiver = line.subscriber().await;
+    let env = Fixture::start(|config| config.route(steps).top(ARCHIVE)).await;
+    let mut receiver = env.subscriber().await;
     let mut expect = async |value: u64, nanoseconds: u64| {
         let point = receiver.recv(TIMEOUT).await.unwrap();
         assert_eq!(
@@ -296,17 +254,14 @@ async fn known_failure_a_resend_of_one_of_two_readings_with_one_time_overwrites_
             format!("m v={value} {}{nanoseconds:09}", *FIRST)
         );
     };
-    line.publish([reading(0, 1), reading(0, 2)]).await;
+    env.publish([reading(0, 1), reading(0, 2)]).await;
     expect(1, 0).await;
     expect(2, 1).await;
-    output(
-        &line.installation,
-        "resend --where .v==2 --binding all/out --yes",
-    )
-    .await;
+    env.run("resend --where .v==2 --binding all/out --yes")
+        .await;
     expect(2, 0).await;
     // A resend of both readings repairs the points.
-    output(&line.installation, "resend t/a --binding all/out --yes").await;
+    env.run("resend t/a --binding all/out --yes").await;
     expect(1, 0).await;
     expect(2, 1).await;
 }
@@ -315,8 +270,8 @@ async fn known_failure_a_resend_of_one_of_two_readings_with_one_time_overwrites_
 async fn i38_old_sparkplug_data_never_gets_the_names_of_a_new_birth() {
     let steps =
         "steps: [decode: sparkplug_values, filter: '.value > 0', transform: '{name, value}']";
-    let line = Line::start(|config| config.route(steps).top(ARCHIVE)).await;
-    let (mut receiver, place) = (line.subscriber().await, &line.installation);
+    let env = Fixture::start(|config| config.route(steps).top(ARCHIVE)).await;
+    let mut receiver = env.subscriber().await;
     let birth = |births| {
         RawPublish::new(
             "spBv1.0/g/NBIRTH/n",
@@ -324,7 +279,7 @@ async fn i38_old_sparkplug_data_never_gets_the_names_of_a_new_birth() {
         )
     };
     let data = |value| RawPublish::new("spBv1.0/g/NDATA/n", SparkplugNode::data(*FIRST, 1, value));
-    line.publish([data(3), birth(0), data(6), birth(1), data(9)])
+    env.publish([data(3), birth(0), data(6), birth(1), data(9)])
         .await;
     let named = [
         json!({ "name": "m0", "value": 6 }),
@@ -333,26 +288,15 @@ async fn i38_old_sparkplug_data_never_gets_the_names_of_a_new_birth() {
     for expected in &named {
         assert_eq!(next(&mut receiver).await, *expected);
     }
-    until(&line.bridge, "data without a birth", |it| {
-        it.dead_letters == 1
-    })
-    .await;
-    output(place, "dead-letters redrive --all --yes").await;
-    command(
-        place,
-        &[
-            "resend",
-            "spBv1.0/g/NDATA/n",
-            "--binding",
-            "all/out",
-            "--yes",
-        ],
-    )
-    .await;
+    env.until("data without a birth", |it| it.dead_letters == 1)
+        .await;
+    env.run("dead-letters redrive --all --yes").await;
+    env.ask("resend spBv1.0/g/NDATA/n --binding all/out --yes")
+        .await;
     for expected in &named {
         assert_eq!(next(&mut receiver).await, *expected);
     }
-    until(&line.bridge, "it has no name yet", |it| {
+    env.until("it has no name yet", |it| {
         it.dead_letters == 1 && it.is_drained()
     })
     .await;
@@ -360,12 +304,11 @@ async fn i38_old_sparkplug_data_never_gets_the_names_of_a_new_birth() {
 
 #[tokio::test]
 async fn status_lists_the_raised_alarms_and_the_devices_with_a_wrong_clock() {
-    let line =
-        Line::start(|config| config.route("steps: [time: .t, alarm: { raise: .v > 80 }]")).await;
-    let (mut receiver, place) = (line.subscriber().await, &line.installation);
+    let env =
+        Fixture::start(|config| config.route("steps: [time: .t, alarm: { raise: .v > 80 }]")).await;
+    let mut receiver = env.subscriber().await;
     let in_2000 = RawPublish::new("t/reset", r#"{"t": 946684800, "v": 120}"#);
-    line.publish([reading(0, 90), reading(1, 70), in_2000])
-        .await;
+    env.publish([reading(0, 90), reading(1, 70), in_2000]).await;
     for expected in [
         "t/a condition raised",
         "t/a condition cleared",
@@ -373,7 +316,7 @@ async fn status_lists_the_raised_alarms_and_the_devices_with_a_wrong_clock() {
     ] {
         assert_eq!(change(&mut receiver).await, expected);
     }
-    let status = until_status(place, "have a wrong clock: t/reset").await;
+    let status = env.until_status("have a wrong clock: t/reset").await;
     let mut rows = status
         .lines()
         .skip_while(|it| !it.to_lowercase().contains("raised alarm"));
