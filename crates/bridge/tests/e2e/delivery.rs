@@ -6,5 +6,6 @@ mod content;
 mod fan_out;
 mod restart;
 mod shutdown;
+mod third_party_client;
 mod timeouts;
 mod topic_mapping;
