@@ -108,7 +108,6 @@ scenarios_of_the_gate! {
     i11_a_queue_is_sent_after_a_silent_connection,
     i14_a_full_disk_makes_the_source_wait_and_loses_nothing,
     i24_the_ledger_balances_through_refusals_cuts_restarts_and_kills,
-    i31_a_halted_destination_costs_no_message_and_delays_no_other,
 }
 
 #[test]

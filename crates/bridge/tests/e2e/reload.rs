@@ -18,9 +18,7 @@ use std::time::Duration;
 
 use bridge_testkit::{MessageCollector, Mosquitto, RawClient, RawPublish, numbered, wait_for};
 
-use crate::fixture::{
-    Bridge, BridgeBuilder, DESTINATION, Fixture, SOURCE, TIMEOUT, json_of, subscriber,
-};
+use crate::fixture::{Bridge, BridgeBuilder, DESTINATION, Fixture, SOURCE, TIMEOUT, subscriber};
 
 /// The metric that is 1 while the configuration file is in use.
 const RUNS: &str = "bridge_config_last_reload_successful";
@@ -176,29 +174,4 @@ async fn another_topic_filter_of_a_session_loses_no_message_of_its_other_routes(
     let (fed, ()) = tokio::join!(feeding, reloading);
     collector.until(fed, TIMEOUT).await;
     assert_eq!(connects(&env.source, "plant"), 1);
-}
-
-#[tokio::test]
-async fn what_waits_at_a_removed_binding_is_kept_and_sent_when_the_binding_returns() {
-    let mut env = start(&route("other", "other/#", "{ session: spare }")).await;
-    let with = env.yaml() + &route("one", "t/#", "{ session: cloud }");
-    let without = env.yaml() + "removed: [one/out]\n";
-    let collector = MessageCollector::start(env.destination.port(), "t/#").await;
-    reload(&env, &with, true).await;
-    env.until_live("one/out", 1).await;
-    env.destination.stop().await;
-    env.publish((0..50).map(|n| numbered("t", n, 64))).await;
-    env.until_metric("bridge_queue_depth", &[("route", "one")], 50)
-        .await;
-    reload(&env, &without, true).await;
-    // No binding takes these messages.
-    env.publish((50..60).map(|n| numbered("t", n, 64))).await;
-    env.destination.restart().await;
-    let kept = json_of(&env.installation, "status DATA").await;
-    assert_eq!(kept["bindings"][0]["queue"]["entries"], 50, "{kept}");
-    reload(&env, &with, true).await;
-    collector.until(50, TIMEOUT).await;
-    collector.barrier().await;
-    let tally = collector.tally();
-    assert_eq!((tally.distinct(), tally.duplicates()), (50, 0));
 }

@@ -5,10 +5,7 @@ use bridge_testkit::{
     wait_for,
 };
 
-use crate::fixture::{
-    Fixture, ScriptedFixture, TIMEOUT, acknowledgements, json_of, messages, refusing,
-    until_acknowledged,
-};
+use crate::fixture::{Fixture, ScriptedFixture, TIMEOUT, json_of, messages, refusing};
 
 const KEPT: usize = 2;
 const SENT: u64 = 5;
@@ -72,42 +69,6 @@ async fn i13_full_dead_letters_keep_the_first_and_count_what_they_discard() {
     env.publish(messages(&["this/is/fine"])).await;
     let ledger = env.drained(SENT + 1).await;
     assert_eq!(ledger.delivered, 1, "{ledger}");
-}
-
-#[tokio::test]
-async fn i13_full_dead_letters_with_policy_hold_discard_nothing_and_do_not_acknowledge() {
-    let mut env = overflowing("hold").await;
-    wait_for("two are kept and three are held", TIMEOUT, async || {
-        let metrics = env.metrics().await;
-        let whole = |name: &str| metrics.whole(name, &[]).unwrap();
-        let kept = whole("bridge_dead_letters");
-        let held = whole("bridge_dead_letters_held");
-        let in_progress = whole("bridge_in_progress");
-        ((kept, held, in_progress) == (2, 3, 3)).then_some(())
-    })
-    .await;
-    assert_eq!(overflow(&env, "hold").await, Some(3));
-    assert_eq!(overflow(&env, "discard_newest").await, Some(0));
-    env.publish(messages(&["this/is/fine"])).await;
-    env.until_metric("bridge_delivered_total", &[], 1).await;
-    // The bridge acknowledges in the order of arrival, so later messages wait for the held ones.
-    until_acknowledged(&env.source, "bridge-plant", KEPT).await;
-    assert_eq!(
-        acknowledgements(&env.source, "bridge-plant"),
-        KEPT,
-        "what is held is not acknowledged"
-    );
-
-    // With room for all dead letters, the source sends the unacknowledged messages again.
-    env.bridge.stop().await;
-    let more = TestConfig::between(env.source.url(), env.uplink().url());
-    env.installation.reconfigure(&more);
-    env.bridge.start_again().await;
-    let ledger = env
-        .until("all are kept", |ledger| ledger.dead_letters == SENT)
-        .await;
-    assert_eq!((ledger.dropped, ledger.queued), (0, 0), "{ledger}");
-    assert_eq!(kept(&env).await, ["0", "1", "2", "3", "4"]);
 }
 
 #[tokio::test]

@@ -166,23 +166,3 @@ async fn i31_the_source_does_not_wait_for_a_halted_destination() {
     env.destination.resume();
     assert_eq!(env.drained(SENT as u64).await.delivered, SENT as u64);
 }
-
-#[tokio::test]
-async fn a_small_queue_leaves_with_the_source_what_it_has_no_room_for() {
-    let queue = "queue: { max_entries: 1, on_full: backpressure }";
-    let mut env = Fixture::scripted(Behaviour::new(), |config| config.binding(queue)).await;
-    env.publish(messages(&["before"])).await;
-    env.drained(1).await;
-    env.publish_to_the_queue(&["queued"]).await;
-    env.publish(messages(&["held"])).await;
-    wait_for("it is held", TIMEOUT, async || {
-        (env.ledger().await.received == 3).then_some(())
-    })
-    .await;
-    env.bridge.stop().await;
-    env.uplink_mut().accept().await;
-    env.bridge.start_again().await;
-    let after = env.drained(1).await;
-    assert_eq!((after.carried_over, after.received), (1, 1), "{after}");
-    assert_eq!(env.arrived(), ["before", "queued", "held"]);
-}

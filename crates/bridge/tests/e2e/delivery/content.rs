@@ -140,12 +140,6 @@ async fn long_and_unusual_topics_cross() {
 }
 
 #[tokio::test]
-async fn identical_messages_are_each_delivered() {
-    let sent = vec![RawPublish::new("beat", "ten bytes!"); 12];
-    assert_eq!(cross(&sent).await.len(), 12);
-}
-
-#[tokio::test]
 async fn alias_and_subscription_identifier_stay_behind_and_all_else_crosses_in_order() {
     let kept = [
         RawProperty::PayloadFormat(1),

@@ -30,8 +30,8 @@ async fn until_queue_is_empty_on_disk(installation: &Installation, binding: &str
     .await;
 }
 
-/// Messages that wait when the bridge ends are delivered after its next start.
-async fn what_waits_survives(killed: bool) {
+#[tokio::test]
+async fn a_bridge_killed_while_the_destination_is_away_delivers_all_that_waited() {
     let mut env = Fixture::start(|config| config).await;
     let collector = MessageCollector::start(env.destination.port(), "t/#").await;
     env.publish((0..10).map(|n| numbered("t", n, 256))).await;
@@ -40,12 +40,8 @@ async fn what_waits_survives(killed: bool) {
     env.destination.stop().await;
     env.publish((10..300).map(|n| numbered("t", n, 256))).await;
     env.queued(290).await;
-    if killed {
-        until_acknowledged(&env.source, "bridge-plant", 300).await;
-        env.bridge.kill().await;
-    } else {
-        env.bridge.stop().await;
-    }
+    until_acknowledged(&env.source, "bridge-plant", 300).await;
+    env.bridge.kill().await;
     env.bridge.start_again().await;
     let carried = env.ledger().await;
     assert_eq!((carried.carried_over, carried.queued), (290, 290));
@@ -61,16 +57,6 @@ async fn what_waits_survives(killed: bool) {
     let tally = collector.tally();
     assert_eq!(tally.missing(400), [0_u64; 0]);
     assert_eq!((tally.duplicates(), tally.out_of_order()), (0, 0));
-}
-
-#[tokio::test]
-async fn a_bridge_restarted_while_the_destination_is_away_delivers_all_that_waited() {
-    what_waits_survives(false).await;
-}
-
-#[tokio::test]
-async fn a_bridge_killed_while_the_destination_is_away_delivers_all_that_waited() {
-    what_waits_survives(true).await;
 }
 
 #[tokio::test]

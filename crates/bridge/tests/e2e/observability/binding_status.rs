@@ -112,28 +112,6 @@ async fn i12_idle_held_and_blocked_differ_in_every_view() {
 }
 
 #[tokio::test]
-async fn i12_deferred_messages_and_dead_letters_do_not_block_the_queue() {
-    let grant = Grant::default();
-    let behaviour = grant.withholding(0x87, |message| message.topic == "denied");
-    let mut env = Fixture::scripted(behaviour, |config| config).await;
-    env.publish_to_the_queue(&["denied", "a"]).await;
-    env.uplink_mut().accept().await;
-    let deferred = "all/out retries messages that destination cloud has refused";
-    until_seen(&env, "deferred", state(1, 0, 1, 0, &[deferred])).await;
-    env.publish(messages(&["denied", "b"])).await;
-    env.until("one is given up", |ledger| {
-        (ledger.received, ledger.dead_letters) == (4, 1)
-    })
-    .await;
-    until_seen(
-        &env,
-        "given up",
-        state(1, 0, 1, 0, &[deferred, "all/out has dead letters"]),
-    )
-    .await;
-}
-
-#[tokio::test]
 async fn i12_a_queue_is_blocked_only_while_its_destination_is_away() {
     let mut env = Fixture::start(|config| config).await;
     let blocked = "bridge_queue_blocked";

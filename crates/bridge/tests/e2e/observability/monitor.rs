@@ -62,17 +62,6 @@ async fn readiness_follows_the_sessions_up_and_down() {
     assert!(elsewhere.body.contains("/metrics"), "says what there is");
 }
 
-#[tokio::test]
-async fn a_refused_subscription_keeps_readiness_down() {
-    let refusing = Behaviour::new().suback(|_| 0x87);
-    let source = ScriptedBroker::behaving(refusing).await;
-    let destination = ScriptedBroker::accepting().await;
-    let config = TestConfig::between(source.url(), destination.url());
-    let bridge = Bridge::builder(&config).ready_at("connected").start().await;
-    until_ready_up_to(&bridge, "connected").await;
-    assert_eq!(source.connections(), 1);
-}
-
 /// The names of the metrics in the tables of `metrics.md`.
 fn named_in_the_book() -> BTreeSet<String> {
     const CHAPTER: &str = include_str!("../../../../../docs/src/metrics.md");

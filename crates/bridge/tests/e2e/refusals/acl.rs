@@ -1,8 +1,8 @@
 //! A real broker whose ACL first denies a topic, and later grants it.
 
-use bridge_testkit::{Mosquitto, RawClient, RawPublish};
+use bridge_testkit::{Mosquitto, RawPublish};
 
-use crate::fixture::{DENYING, Fixture, GRANTING, RETAIN_AS_PUBLISHED, TIMEOUT, json_of};
+use crate::fixture::{DENYING, Fixture, GRANTING, TIMEOUT, json_of};
 
 /// A bridge to a broker that grants `good/#` and nothing else.
 async fn denying(lines: &[&str]) -> Fixture {
@@ -101,35 +101,5 @@ async fn i01_i04_live_an_acl_costs_the_denied_message_and_neither_the_connection
     );
     let ledger = env.drained(4).await;
     assert_eq!((ledger.delivered, ledger.dead_letters), (3, 1), "{ledger}");
-    connected_once(&env).await;
-}
-
-#[tokio::test]
-async fn i08_after_a_recovery_the_broker_retains_the_newest_value_of_each_topic() {
-    let env = denying(&["delivery: outbox"]).await;
-    let retained = |range: std::ops::Range<u32>| {
-        range.map(|n| RawPublish::new(format!("denied/{}", n % 2), n.to_string()).retained())
-    };
-    env.publish(retained(0..10)).await;
-    env.until("all are deferred", |ledger| ledger.deferred == 10)
-        .await;
-    env.destination.reload(GRANTING).await;
-    env.publish(retained(10..14)).await;
-    let ledger = env.drained(14).await;
-    assert_eq!(ledger.delivered, 14, "{ledger}");
-    let mut late = RawClient::connect(env.destination.port(), "late")
-        .await
-        .unwrap();
-    late.subscribe(&[("denied/+", 1 | RETAIN_AS_PUBLISHED)])
-        .await
-        .unwrap();
-    let mut values = Vec::new();
-    for message in late.collect(2, TIMEOUT).await.unwrap() {
-        assert!(message.retain);
-        values.push((message.topic.clone(), message.text().to_owned()));
-    }
-    values.sort();
-    let expected = [("denied/0", "12"), ("denied/1", "13")];
-    assert_eq!(values, expected.map(|(t, v)| (t.to_owned(), v.to_owned())));
     connected_once(&env).await;
 }

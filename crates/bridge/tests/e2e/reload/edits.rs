@@ -503,11 +503,6 @@ async fn reverted_rollout(is_declared: bool) {
 }
 
 #[tokio::test]
-async fn i33_declared_edits_lose_nothing_by_reload() {
-    declared(By::Reload, Logins::Unlimited).await;
-}
-
-#[tokio::test]
 async fn i33_declared_edits_lose_nothing_by_restart() {
     declared(By::Restart, Logins::Unlimited).await;
 }

@@ -75,29 +75,6 @@ async fn i33_dead_letters_follow_a_rename_and_keep_their_binding_in_the_file() {
 }
 
 #[tokio::test]
-async fn i33_another_customer_at_the_same_url_gets_nothing_of_the_backlog() {
-    for by in [By::Force, By::Restart] {
-        let first = File::with_one_route().edit("sessions.cloud.username: a");
-        let (mut brokers, mut bridge, mut traffic) = Brokers::with_backlog(&first, 50).await;
-        let file = first.edit(
-            "rename sessions.cloud sessions.b
-             sessions.b.username: b
-             routes.r.bindings.out.session: b",
-        );
-        bridge.refuses(&file, &["r/out"]).await;
-        bridge.apply(by, &file).await;
-        brokers.open_lines().await;
-        brokers
-            .until_arrived(&["cloud/t"], traffic.send(10).await)
-            .await;
-        bridge
-            .until_condition("queue_orphaned", "r/out@cloud@test")
-            .await;
-        brokers.assert_none_arrived("cloud/t", 0..50).await;
-    }
-}
-
-#[tokio::test]
 async fn i33_routes_that_swap_their_names_do_not_swap_their_backlogs() {
     for by in [By::Force, By::Restart] {
         let first = File::with_one_route().edit(

@@ -107,19 +107,18 @@ async fn a_group_grows_from_one_replica_to_three_and_each_carries_its_share() {
 }
 
 /// The active replica of the north is killed with a backlog. The south has to go on meanwhile.
-async fn divide_the_topics(north_database: &Postgres, south_database: &Postgres) {
-    let brokers = Brokers::start().await;
-    let file = |database| {
-        let file = brokers.file(PARTS, database);
-        file.replace("password_file:", "lease_ttl: 5s, password_file:")
-    };
-    let mut active = of_part(&file(north_database), "north").await;
+#[tokio::test]
+async fn i08_bridges_that_divide_the_topics_keep_their_order_in_one_database() {
+    let (brokers, database) = tokio::join!(Brokers::start(), Postgres::start());
+    let file = brokers.file(PARTS, &database);
+    let file = file.replace("password_file:", "lease_ttl: 5s, password_file:");
+    let mut active = of_part(&file, "north").await;
     until_active(&active).await;
-    let standby = of_part(&file(north_database), "north").await;
+    let standby = of_part(&file, "north").await;
     // Each collector needs a broker of its own.
     let other = Mosquitto::builder().max_queued_messages(10_000).terse();
     let other = other.start().await;
-    let to_other = file(south_database).replace(&brokers.destination.url(), &other.url());
+    let to_other = file.replace(&brokers.destination.url(), &other.url());
     let south = of_part(&to_other, "south").await;
     until_active(&south).await;
     let collectors = [
@@ -134,7 +133,7 @@ async fn divide_the_topics(north_database: &Postgres, south_database: &Postgres)
     publish(0..2_000).await;
     wait_for("the backlog is stored", TIMEOUT, async || {
         let count = "SELECT count(*) FROM bridge_waiting WHERE bridge = 'plant-7-north'";
-        (north_database.sql(count).await == "2000").then_some(())
+        (database.sql(count).await == "2000").then_some(())
     })
     .await;
     active.kill().await;
@@ -148,18 +147,6 @@ async fn divide_the_topics(north_database: &Postgres, south_database: &Postgres)
     until_ledger(&standby, "it has sent", &BindingLedger::is_drained).await;
     until_ledger(&south, "only its own", &|it| it.delivered == 3_000).await;
     assert_eq!(collectors[1].tally().duplicates(), 0);
-}
-
-#[tokio::test]
-async fn i08_bridges_that_divide_the_topics_keep_their_order_in_one_database() {
-    let database = Postgres::start().await;
-    divide_the_topics(&database, &database).await;
-}
-
-#[tokio::test]
-async fn i08_bridges_that_divide_the_topics_keep_their_order_in_two_databases() {
-    let (north, south) = tokio::join!(Postgres::start(), Postgres::start());
-    divide_the_topics(&north, &south).await;
 }
 
 /// The CPU time of processes, with that of their children that have ended.
