@@ -133,14 +133,20 @@ async fn cross(protocol: &str) {
         live = subscriber.receive(6) => live,
         never = publishing => never,
     };
+    // The bridge sends a retained message with at least QoS 1, so that a dead connection does not lose it.
+    let states = |retain| {
+        let mut states = each_qos("state", retain);
+        states[0].2 = 1;
+        states
+    };
     // MQTT 5 §3.3.1.3: a subscriber that is already there gets no retain flag.
-    let expected = [each_qos("event", false), each_qos("state", false)].concat();
+    let expected = [each_qos("event", false), states(false)].concat();
     assert_eq!(live, expected, "{version}");
     assert_eq!(env.drained(6).await.delivered, 6, "{version}");
 
     let mut late = Client::new(protocol, "late", env.destination.port());
     late.subscribe().await;
-    assert_eq!(late.receive(3).await, each_qos("state", true), "{version}");
+    assert_eq!(late.receive(3).await, states(true), "{version}");
 }
 
 #[tokio::test]
