@@ -119,7 +119,7 @@ fn plain(_number: usize, file: &Path) -> BridgeProcessBuilder {
 
 /// Runs the binary with another hostname: in its own UTS namespace, as in a container.
 pub(crate) fn on_host(name: &str, file: &Path) -> BridgeProcessBuilder {
-    const RENAMED: &str = "echo \"$1\" > /proc/sys/kernel/hostname && shift && exec \"$@\"";
+    const RENAMED: &str = "hostname \"$1\" && shift && exec \"$@\"";
     let (program, options) = namespace().expect("this machine allows namespaces");
     BridgeProcess::builder(program)
         .args(options)
@@ -144,7 +144,7 @@ fn namespace() -> Option<(PathBuf, Vec<&'static str>)> {
     };
     let tried = std::process::Command::new(&unshare)
         .args(&options)
-        .args(["sh", "-c", "echo edge > /proc/sys/kernel/hostname"])
+        .args(["hostname", "edge"])
         .stderr(std::process::Stdio::null())
         .status();
     tried
