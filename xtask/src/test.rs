@@ -138,8 +138,7 @@ pub(crate) fn run(args: &TestArgs) -> Result<()> {
 
 /// Runs the quick tests. They do not wait for a missing nextest, which takes minutes to compile.
 fn run_quick(args: &TestArgs) -> Result<()> {
-    let excluded = NOT_QUICK.map(|package| format!("--exclude {package}"));
-    let packages = format!("--workspace {}", excluded.join(" "));
+    let packages = quick_packages();
     let programs = format!("{packages} {QUICK_PROGRAMS}");
     let mut report = Report::new(false);
     let unmet = thread::scope(|scope| {
