@@ -23,7 +23,7 @@ use webpki::RawPublicKeyEntity;
 use x509_cert::Certificate;
 use x509_cert::der::oid::db::rfc4519::COMMON_NAME;
 use x509_cert::der::oid::db::rfc5280::{ID_CE_NAME_CONSTRAINTS, ID_CE_SUBJECT_ALT_NAME};
-use x509_cert::der::{Decode as _, Encode as _};
+use x509_cert::der::{AnyRef, Decode as _, Encode as _, Reader as _, SliceReader};
 use x509_cert::ext::pkix::BasicConstraints;
 use x509_cert::spki::ObjectIdentifier;
 
@@ -74,7 +74,7 @@ impl CertificateVerifier {
             || (only_name_is_wrong && !has_alt_names);
         let mut issuers = trusted.iter().filter(|issuer| may_issue(issuer));
         let is_trusted = trusted.contains(presented)
-            || (is_legacy && issuers.any(|issuer| self.has_signed(issuer, &certificate).is_some()));
+            || (is_legacy && issuers.any(|issuer| self.has_signed(issuer, presented).is_some()));
         if !is_trusted {
             return Err(rejection);
         }
@@ -97,14 +97,17 @@ impl CertificateVerifier {
 
     /// `Some` if `issuer` has signed the certificate. An authority with name constraints does not
     /// count, because nothing here applies them to a common name.
-    fn has_signed(&self, issuer: &[u8], certificate: &Certificate) -> Option<()> {
+    fn has_signed(&self, issuer: &[u8], presented: &[u8]) -> Option<()> {
         let issuer = Certificate::from_der(issuer).ok()?;
-        let signed = certificate.tbs_certificate();
-        let may_sign = issuer.tbs_certificate().subject() == signed.issuer()
+        let certificate = Certificate::from_der(presented).ok()?;
+        let may_sign = issuer.tbs_certificate().subject() == certificate.tbs_certificate().issuer()
             && !has_extension(&issuer, ID_CE_NAME_CONSTRAINTS);
-        let (message, signature) = (signed.to_der().ok()?, certificate.signature().as_bytes()?);
+        // The signature covers the first field as it was sent. Encoding it again may change its dates.
+        let mut fields = SliceReader::new(AnyRef::from_der(presented).ok()?.value()).ok()?;
+        let message = fields.tlv_bytes().ok()?;
+        let signature = certificate.signature().as_bytes()?;
         let key = public_key(&issuer)?;
-        (may_sign && is_signature(&key, self.algorithms.all, &message, signature)).then_some(())
+        (may_sign && is_signature(&key, self.algorithms.all, message, signature)).then_some(())
     }
 }
 
@@ -236,5 +239,59 @@ fn check_dates(certificate: &Certificate, now: UnixTime) -> Result<(), Certifica
         Err(CertificateError::Expired)
     } else {
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use tokio_rustls::rustls::crypto::ring::default_provider;
+    use tokio_rustls::rustls::pki_types::pem::PemObject as _;
+
+    use super::*;
+
+    const AUTHORITY: &str = "\
+-----BEGIN CERTIFICATE-----
+MIIBbjCCARWgAwIBAgIURvdMWvhZPIot26fP8GrPARnUmVkwCgYIKoZIzj0EAwIw
+DTELMAkGA1UEAwwCY2EwHhcNMjcwMTAzMTEzNjQ1WhcNMjcwMjAyMTEzNjQ1WjAN
+MQswCQYDVQQDDAJjYTBZMBMGByqGSM49AgEGCCqGSM49AwEHA0IABOCTFShxQU3n
+T+ZilPeDdoM6AAuuPp08lt/u/FGA7OubiI4m+kMiyuyn0TzLUAZJ6gtAYUl0apoS
+FAl5zW15s8ejUzBRMB0GA1UdDgQWBBTkfZRwa6UwBR4hrFOunBjt1MdrtDAfBgNV
+HSMEGDAWgBTkfZRwa6UwBR4hrFOunBjt1MdrtDAPBgNVHRMBAf8EBTADAQH/MAoG
+CCqGSM49BAMCA0cAMEQCIEgddWxkUtGwHCGzupv5qQW46WDHXhQtz/ws6rIlD+x/
+AiA2JHWg+yg+26QmC24cXi9zxx7FSwznus4Fi8YlV5V3ig==
+-----END CERTIFICATE-----";
+    /// Version 1, for `localhost`, from 2026 to 2036. RFC 5280 wants two digits for these years, but OpenSSL accepts four.
+    const YEARS_OF_FOUR_DIGITS: &str = "\
+-----BEGIN CERTIFICATE-----
+MIIBHzCBxgIUQIBFeQeuysAHdQq9jlTo7kOttF8wCgYIKoZIzj0EAwIwDTELMAkG
+A1UEAwwCY2EwIhgPMjAyNjAxMDEwMDAwMDBaGA8yMDM2MDEwMTAwMDAwMFowFDES
+MBAGA1UEAwwJbG9jYWxob3N0MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAE4JMV
+KHFBTedP5mKU94N2gzoAC64+nTyW3+78UYDs65uIjib6QyLK7KfRPMtQBknqC0Bh
+SXRqmhIUCXnNbXmzxzAKBggqhkjOPQQDAgNIADBFAiAvNcMvXBuhmzggd5BBTIE+
+qqu9QAUK+/L8qVPYKQI/SAIhAI09n5h+zsrx8ZGTUXT9ciJF9A41Wm4XWeN/3ig8
+hAiY
+-----END CERTIFICATE-----";
+
+    #[test]
+    fn a_signature_is_checked_over_the_bytes_that_were_sent() {
+        let read = |pem: &str| CertificateDer::from_pem_slice(pem.as_bytes()).unwrap();
+        let verifier = CertificateVerifier {
+            accepted: Accepted::IssuedBy(None, vec![read(AUTHORITY)]),
+            algorithms: default_provider().signature_verification_algorithms,
+        };
+        let verify = |certificate: &CertificateDer<'_>| {
+            let name = ServerName::try_from("localhost").unwrap();
+            let in_2030 = UnixTime::since_unix_epoch(Duration::from_secs(1_900_000_000));
+            verifier.verify_server_cert(certificate, &[], &name, &[], in_2030)
+        };
+        let certificate = read(YEARS_OF_FOUR_DIGITS);
+        verify(&certificate).unwrap();
+
+        let mut forged = certificate.to_vec();
+        let year = forged.windows(4).position(|text| text == b"2036").unwrap();
+        forged[year + 3] = b'7';
+        verify(&forged.into()).unwrap_err();
     }
 }
