@@ -128,6 +128,15 @@ keeps_a_message dpkg --install new.deb
 [ "$(stat --format=%U:%G /var/lib/mqtt-bridge/journal)" = mqtt-bridge:mqtt-bridge ]
 [ ! -e /etc/bridge ]
 [ ! -e /var/lib/bridge ]
+
+# The old version has no file here, so the next upgrade must keep the new folders in use.
+down_and_up() {
+    systemctl stop mqtt-bridge
+    dpkg --install old.deb
+    dpkg --install new.deb
+    systemctl start mqtt-bridge
+}
+keeps_a_message down_and_up
 forget_everything
 
 : === An interrupted upgrade from 0.2.0, with a mount point, a link and a drop-in. Then a downgrade.
@@ -136,7 +145,7 @@ mv /etc/bridge /srv/settings
 ln -s /srv/settings /etc/bridge
 mkdir /var/lib/bridge /srv/disk $drop_ins
 mount --bind /srv/disk /var/lib/bridge
-printf '[Service]\nGroup=bridge\nExecStartPre=touch /var/lib/bridge/started\n' >$drop_ins/override.conf
+printf '[Service]\nGroup=bridge\nExecStartPre=touch /var/lib/bridge/started\n' >$drop_ins/00-local.conf
 start bridge
 interrupted_upgrade() {
     # It ends after preinst, and the machine restarts.

@@ -9,6 +9,12 @@
 {{- if eq (empty .spec.volumeClaimTemplates) (empty $hasSharedQueue) }}
 {{- fail (printf "the pods cannot gain or lose their volumes: to change the store, empty the old one, run `kubectl delete statefulset %s`, and upgrade again" $name) }}
 {{- end }}
+{{- /* A pod that is not replaced yet would read the new `data_dir` at its next start, and have no volume there. */}}
+{{- range (first .spec.template.spec.containers).volumeMounts }}
+{{- if and (eq .name "data") (ne .mountPath $config.data_dir) }}
+{{- fail (printf "data_dir has changed, but the running pods have their volume at %s: keep that path, or run `kubectl delete statefulset %s` and upgrade again; the volumes stay" .mountPath $name) }}
+{{- end }}
+{{- end }}
 {{- /* For another database, `plan` only asks for a restart. */}}
 {{- $old := dig "metadata" "annotations" "mqtt-bridge/database" "" . }}
 {{- if and $old (ne $old $database) (not (has $old ($config.removed | default list))) }}

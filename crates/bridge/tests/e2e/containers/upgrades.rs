@@ -120,6 +120,10 @@ async fn a_bad_file_changes_nothing(release: &Release) {
     let said = release.try_upgrade(&values).await.unwrap_err();
     assert!(said.contains("kubectl delete statefulset"), "{said}");
     assert_eq!(state().await, before, "another store");
+    let values = VALUES.replace("/var/lib/mqtt-bridge", "/var/lib/bridge");
+    let said = release.try_upgrade(&values).await.unwrap_err();
+    assert!(said.contains("data_dir has changed"), "{said}");
+    assert_eq!(state().await, before, "another data_dir");
 }
 
 async fn a_setting_that_needs_a_restart_rolls_the_pods(release: &mut Release) {
