@@ -1,6 +1,5 @@
 //! The contract of a step: one thing that is done to a message on its way. For the design see
-//! `docs/adr/0048-steps-run-before-the-store.md`, `docs/adr/0064-durable-steps.md` and
-//! `docs/adr/0072-each-reading-counts-once.md`.
+//! `docs/src/design-steps.md`.
 
 use std::any::Any;
 use std::cell::{Cell, OnceCell};

@@ -1,5 +1,5 @@
 //! Runs the steps of a route and of its bindings on one message. For the design see
-//! `docs/adr/0048-steps-run-before-the-store.md`.
+//! `docs/src/design-steps.md#where-steps-run`.
 
 mod durable;
 mod state;

@@ -1,5 +1,5 @@
 //! The archive: each received message as it came, in the blocks and the storages of the trail. For
-//! the design see `docs/adr/0061-the-archive-and-resend.md`.
+//! the design see `docs/src/design-storage.md#the-archive`.
 
 mod erase;
 mod scan;

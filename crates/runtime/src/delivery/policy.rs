@@ -9,7 +9,7 @@
 //! | whether the store has room | [`StoreBounds`] |
 //! | whether the memory has room | [`MessageMemory`], [`KeyMemory`] |
 //!
-//! For the design see `docs/adr/0058-policies-stand-beside-the-lane.md`.
+//! For the design see `docs/src/design-delivery.md#the-lane-and-its-policies`.
 
 mod blame;
 mod bounds;

@@ -1,5 +1,5 @@
 //! Restores the retained messages of a destination that has lost its state, by asking the source to
-//! send them again. For the design see `docs/adr/0035-retained-values-are-fetched-again.md`.
+//! send them again. For the design see `docs/src/design-mqtt.md#retained-messages`.
 
 use std::sync::Arc;
 use std::time::Duration;

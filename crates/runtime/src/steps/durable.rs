@@ -1,5 +1,5 @@
 //! The state that the steps of one route keep across restarts. For the design see
-//! `docs/adr/0064-durable-steps.md`.
+//! `docs/src/design-steps.md#durable-state`.
 
 mod result;
 

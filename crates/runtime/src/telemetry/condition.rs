@@ -6,7 +6,7 @@
 //!   store, lease, file, certificates ─► symptoms┘
 //! ```
 //!
-//! For the design see `docs/adr/0028-one-list-of-conditions.md`.
+//! For the design see `docs/src/design-operators.md#conditions`.
 
 mod condition_type;
 mod list;

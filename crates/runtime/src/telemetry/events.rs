@@ -1,5 +1,4 @@
-//! The bridge's own events as a source. For the design see `docs/adr/0062-events-are-a-source.md` and
-//! `docs/adr/0075-a-status-and-conditions-that-end.md`.
+//! The bridge's own events as a source. For the design see `docs/src/design-operators.md#events`.
 //!
 //! | topic | message |
 //! |---|---|

@@ -1,5 +1,5 @@
 //! Asks the broker for its retained messages. For the design see
-//! `docs/adr/0054-retained-values-have-a-subscription-of-their-own.md`.
+//! `docs/src/design-mqtt.md#retained-messages`.
 //!
 //! ```text
 //!   SUBSCRIBE (other spelling, QoS 0) ─► values ─► PINGRESP ─► UNSUBSCRIBE ─► PINGRESP
