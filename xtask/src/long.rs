@@ -16,9 +16,7 @@ pub(crate) struct LongArgs {
 /// Runs all steps, also after one has failed. No test may be skipped.
 pub(crate) fn run(args: &LongArgs) -> Result<()> {
     let mut report = Report::new(true);
-    report.time("installation", || {
-        setup::require(&setup::everything())
-    })?;
+    report.time("installation", || setup::require(&setup::everything()))?;
     // The searches are the steps that are most likely to find a defect, so they come first.
     let seconds = ["--seconds".to_owned(), args.seconds.to_string()];
     report.run(TaskStep::cargo("simulate", "xtask simulate").args(&seconds))?;

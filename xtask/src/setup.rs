@@ -217,10 +217,10 @@ impl Requirement {
             }
             Origin::Crate(_) => {
                 // conda-forge has it compiled, which saves minutes.
-                fill(&own_folder, &[self.name], conda_packages)
-                    .or_else(|_| {
-    println!("compiling it takes minutes; with micromamba in PATH, it would be downloaded");
-fill(&own_folder, &[self.name], crates)})?;
+                if fill(&own_folder, &[self.name], conda_packages).is_err() {
+                    println!("compiling it takes minutes; micromamba would download it");
+                    fill(&own_folder, &[self.name], crates)?;
+                }
                 scripts::write(&own_folder, self.name)
             }
             Origin::Compiled(arguments) => {

@@ -85,7 +85,7 @@ pub const GATE: &[Requirement] = &[
         why: "it refuses subscriptions. The Mosquitto of conda-forge lacks it",
         origin: Origin::Machine(|| mosquitto_security_plugin().is_some()),
         only_for: Some(
-            "test(i27_a_denied_filter_is_named) | test(carries_all_but_what_is_denied) | test(where_replays_look_live) | test(a_status_topic_that_the_broker_refuses)",
+            "test(i27_a_denied_filter_is_named) | test(to_mosquitto_carries_all_but) | test(/^brokers::.*:mosquitto_by/) | test(where_replays_look_live) | test(a_status_topic_that_the_broker_refuses)",
         ),
     },
     Requirement {
@@ -202,7 +202,7 @@ pub const GATE: &[Requirement] = &[
                 || succeeds("unshare --user --map-root-user --uts --net --mount true")
         }),
         only_for: Some(
-            "test(/^full_disk::/) | test(the_first_steps_work) | test(as_an_ordinary_user) | test(on_three_hosts) | test(comes_back_under_its_name) | test(another_program_has_filled) | test(while_the_volume_is_full) | test(i14_a_full_disk_makes) | test(full_volume) | test(the_notice_of_a_full_disk) | test(each_condition_and_each_alert) | test(replicas::leave::) | test(replicas::scaling::)",
+            "test(/^full_disk::/) | test(the_first_steps_work) | test(as_an_ordinary_user) | test(on_three_hosts) | test(is_built_outside_the_repository) | test(comes_back_under_its_name) | test(another_program_has_filled) | test(while_the_volume_is_full) | test(i14_a_full_disk_makes) | test(full_volume) | test(the_notice_of_a_full_disk) | test(each_condition_and_each_alert) | test(replicas::leave::) | test(replicas::scaling::)",
         ),
     },
     Requirement {

@@ -32,13 +32,16 @@ mod tests {
     #[test]
     fn the_slowest_test_is_first_whether_it_has_passed_or_not() {
         let junit = r#"<testsuites name="nextest-run" time="99.000">
-            <testsuite name="bridge::e2e" tests="2">
-              <testcase name="a::quick" classname="bridge::e2e" timestamp="2026" time="9.500"/>
-              <testcase name="a::slow" classname="bridge::e2e" timestamp="2026" time="10.250">
+            <testsuite name="mqtt-bridge::e2e" tests="2">
+              <testcase name="a::quick" classname="mqtt-bridge::e2e" timestamp="2026" time="9.500"/>
+              <testcase name="a::slow" classname="mqtt-bridge::e2e" timestamp="2026" time="10.250">
                 <failure type="test failure">it says &lt;testcase</failure>
               </testcase>"#;
         let tests = slowest_first(junit);
         let names: Vec<_> = tests.iter().map(|test| test.name.as_str()).collect();
-        assert_eq!(names, ["bridge::e2e a::slow", "bridge::e2e a::quick"]);
+        assert_eq!(
+            names,
+            ["mqtt-bridge::e2e a::slow", "mqtt-bridge::e2e a::quick"]
+        );
     }
 }
