@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::deployment::{USER, check, drain_timeout, image, read, root, seconds, strings, yaml};
 
