@@ -1969,11 +1969,11 @@ components:
           description: The ids to which its queue belongs, as `route/binding@session@bridge`.
         rates:
           oneOf:
-          - type: "null"
           - $ref: "#/components/schemas/MessageRates"
             description: >-
               Messages per second over about the last ten seconds; absent in the first
               seconds.
+          - type: "null"
         route:
           type: string
           description: The name of the route.
@@ -1997,9 +1997,9 @@ components:
           description: The template for the topic at the destination.
         totals:
           oneOf:
-          - type: "null"
           - $ref: "#/components/schemas/MessageTotals"
             description: Messages since the start; absent in the first seconds.
+          - type: "null"
     BridgeView:
       type: object
       description: The bridge as a whole.
@@ -2077,9 +2077,9 @@ components:
           minimum: 0
         leave:
           oneOf:
-          - type: "null"
           - $ref: "#/components/schemas/LeaveView"
             description: The progress of this replica, if it leaves its `$share` group or has left it.
+          - type: "null"
         now:
           type: string
           format: date-time
@@ -2448,9 +2448,9 @@ components:
           description: The binding that has given up the message.
         cause:
           oneOf:
-          - type: "null"
           - $ref: "#/components/schemas/CauseView"
             description: The earlier dead letter, if this one was redriven or imported.
+          - type: "null"
         code:
           type:
           - integer
@@ -2549,11 +2549,10 @@ components:
           description: Only count.
           default: false
         filter:
-          oneOf:
-          - $ref: "#/components/schemas/MessageQuery"
-            description: |-
-              Selects messages, as in a search. With a route, a binding, a state, a reason or entries, it
-              selects only stored messages, and the archive loses only their originals.
+          $ref: "#/components/schemas/MessageQuery"
+          description: |-
+            Selects messages, as in a search. With a route, a binding, a state, a reason or entries, it
+            selects only stored messages, and the archive loses only their originals.
           default:
             binding: null
             contains: null
@@ -2584,9 +2583,9 @@ components:
           description: An empty filter selects all dead letters. It needs `true` here.
         filter:
           oneOf:
-          - type: "null"
           - $ref: "#/components/schemas/MessageQuery"
             description: Selects the dead letters that match, the oldest first.
+          - type: "null"
         ids:
           type:
           - array
@@ -2811,9 +2810,9 @@ components:
           description: The payload in base64, instead of `payload`.
         properties:
           oneOf:
-          - type: "null"
           - $ref: "#/components/schemas/PropertiesInput"
             description: The MQTT 5 properties.
+          - type: "null"
         qos:
           type:
           - integer
@@ -2944,9 +2943,9 @@ components:
           minimum: 0
         deleted:
           oneOf:
-          - type: "null"
           - $ref: "#/components/schemas/DeletedView"
             description: What a delete of messages has deleted, or would delete.
+          - type: "null"
         done:
           type: integer
           format: int64
@@ -3122,11 +3121,11 @@ components:
                 description: The ids to which its queue belongs, as `route/binding@session@bridge`.
               rates:
                 oneOf:
-                - type: "null"
                 - $ref: "#/components/schemas/MessageRates"
                   description: >-
                     Messages per second over about the last ten seconds; absent in the first
                     seconds.
+                - type: "null"
               route:
                 type: string
                 description: The name of the route.
@@ -3150,9 +3149,9 @@ components:
                 description: The template for the topic at the destination.
               totals:
                 oneOf:
-                - type: "null"
                 - $ref: "#/components/schemas/MessageTotals"
                   description: Messages since the start; absent in the first seconds.
+                - type: "null"
           description: The entries.
     List_ConditionView:
       type: object
@@ -3302,9 +3301,9 @@ components:
                 minimum: 0
               deleted:
                 oneOf:
-                - type: "null"
                 - $ref: "#/components/schemas/DeletedView"
                   description: What a delete of messages has deleted, or would delete.
+                - type: "null"
               done:
                 type: integer
                 format: int64
@@ -3407,9 +3406,9 @@ components:
                 description: "`bridge.instance_id` of its configuration."
               role:
                 oneOf:
-                - type: "null"
                 - $ref: "#/components/schemas/ReplicaRole"
                   description: Absent if the replica has an older version.
+                - type: "null"
               seen:
                 type: string
                 format: date-time
@@ -3499,11 +3498,11 @@ components:
                 description: The URLs of its brokers, without anything secret.
               destination:
                 oneOf:
-                - type: "null"
                 - $ref: "#/components/schemas/ConnectionView"
                   description: |-
                     The connection that writes. Absent if nothing is written, and for an exclusive session on
                     standby.
+                - type: "null"
               mode:
                 type: string
                 description: |-
@@ -3533,11 +3532,11 @@ components:
                 minimum: 0
               source:
                 oneOf:
-                - type: "null"
                 - $ref: "#/components/schemas/ConnectionView"
                   description: |-
                     The connection that reads. Absent if nothing is read any more, and for an exclusive session
                     on standby.
+                - type: "null"
               transport:
                 type: string
                 description: "`MQTT`, `HTTP`, `Kafka`, `Redis Streams`, or the name of another transport."
@@ -3647,11 +3646,11 @@ components:
             this page and of the next ones say what became of them. An item may come twice.
         progress:
           oneOf:
-          - type: "null"
           - $ref: "#/components/schemas/SearchProgressView"
             description: |-
               How far the search has come, if this page has read the archive. Then all outcomes of the
               earlier originals have been listed.
+          - type: "null"
         trail_begins:
           type:
           - string
@@ -4332,9 +4331,9 @@ components:
           description: Only show what would happen.
         filter:
           oneOf:
-          - type: "null"
           - $ref: "#/components/schemas/MessageQuery"
             description: Selects the dead letters that match, the oldest first.
+          - type: "null"
         ids:
           type:
           - array
@@ -4540,9 +4539,9 @@ components:
           description: "`bridge.instance_id` of its configuration."
         role:
           oneOf:
-          - type: "null"
           - $ref: "#/components/schemas/ReplicaRole"
             description: Absent if the replica has an older version.
+          - type: "null"
         seen:
           type: string
           format: date-time
@@ -4577,22 +4576,21 @@ components:
           maxItems: 1000
         dead_letters:
           oneOf:
-          - type: "null"
           - $ref: "#/components/schemas/MessageQuery"
             description: >-
               Only the originals of the dead letters of the binding that match. The dead
               letters stay.
+          - type: "null"
           default: null
         dry_run:
           type: boolean
           description: Only run the steps, and count what would be sent.
           default: false
         filter:
-          oneOf:
-          - $ref: "#/components/schemas/MessageQuery"
-            description: |-
-              Selects originals, as in a search; topics are those at the source. With `state`, it selects the
-              originals of the messages that have this state at the binding.
+          $ref: "#/components/schemas/MessageQuery"
+          description: |-
+            Selects originals, as in a search; topics are those at the source. With `state`, it selects the
+            originals of the messages that have this state at the binding.
           default:
             binding: null
             contains: null
@@ -4729,11 +4727,11 @@ components:
           description: The URLs of its brokers, without anything secret.
         destination:
           oneOf:
-          - type: "null"
           - $ref: "#/components/schemas/ConnectionView"
             description: |-
               The connection that writes. Absent if nothing is written, and for an exclusive session on
               standby.
+          - type: "null"
         mode:
           type: string
           description: |-
@@ -4763,11 +4761,11 @@ components:
           minimum: 0
         source:
           oneOf:
-          - type: "null"
           - $ref: "#/components/schemas/ConnectionView"
             description: |-
               The connection that reads. Absent if nothing is read any more, and for an exclusive session
               on standby.
+          - type: "null"
         transport:
           type: string
           description: "`MQTT`, `HTTP`, `Kafka`, `Redis Streams`, or the name of another transport."

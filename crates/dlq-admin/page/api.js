@@ -54,7 +54,7 @@ const OPTIONS = { credentials: 'same-origin', cache: 'no-store', redirect: 'erro
  * @param {string} path
  * @param {CallOptions} options
  */
-function url(path, options) {
+function urlOf(path, options) {
 	return (
 		path.replace(/\{(\w+)\}/g, (_, name) => encodeURIComponent(options.path?.[name] ?? '')) + query(options.query ?? {})
 	);
@@ -74,7 +74,7 @@ async function call(method, path, options = {}) {
 	let response;
 	let text;
 	try {
-		response = await fetch(url(path, options), {
+		response = await fetch(urlOf(path, options), {
 			method,
 			headers,
 			body: body === undefined ? undefined : JSON.stringify(body),
@@ -105,7 +105,7 @@ export const lines = /** @type {StreamingCall} */ (readLines);
  */
 async function readLines(path, options, signal, opened, each) {
 	try {
-		const response = await fetch(url(path, options), { ...OPTIONS, signal });
+		const response = await fetch(urlOf(path, options), { ...OPTIONS, signal });
 		if (!response.ok) decode(response, await response.text(), false);
 		opened();
 		if (!response.body) return;

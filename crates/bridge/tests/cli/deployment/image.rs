@@ -19,10 +19,7 @@ fn words(list: &str) -> Vec<String> {
 
 #[test]
 fn the_image_is_built_with_the_oldest_rust_that_the_workspace_takes_and_keeps_nothing_of_it() {
-    // This crate needs the newest one.
-    let manifest = read("crates/plugins/transport-amqp/Cargo.toml");
-    let version = manifest.split("rust-version = \"").nth(1).unwrap();
-    let version = version.split('"').next().unwrap();
+    let version = env!("CARGO_PKG_RUST_VERSION");
     let stages = instructions("FROM");
     assert_eq!(stages[1..], ["scratch AS files", "scratch"]);
     assert_eq!(stages[0], format!("rust:{version}-slim-bookworm AS build"));
