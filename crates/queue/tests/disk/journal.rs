@@ -329,7 +329,10 @@ fn the_error_names_a_remedy_if_the_folder_cannot_be_created() {
     let file = folder.path().join("file");
     std::fs::write(&file, "").unwrap();
     let error = Journal::open(&file.join("data"), JournalOptions::default()).unwrap_err();
-    assert!(error.to_string().contains("/var/lib/mqtt-bridge"), "{error}");
+    assert!(
+        error.to_string().contains("/var/lib/mqtt-bridge"),
+        "{error}"
+    );
 }
 
 #[test]
