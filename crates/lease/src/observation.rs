@@ -30,7 +30,7 @@ impl<V: PartialEq> ObservedValue<V> {
     }
 
     /// Whether `seen` is the last value that was seen.
-    #[cfg(any(feature = "postgres", test))]
+    #[cfg(feature = "postgres")]
     pub(crate) fn is(&self, seen: &V) -> bool {
         self.0.as_ref().is_some_and(|(before, _)| before == seen)
     }

@@ -11,8 +11,6 @@ use std::path::Path;
 use bridge_core::quantity::{parse_duration, parse_size};
 use bridge_core::{QoS, Topic};
 use bridge_dlq_admin::{Token, TokenOrigin};
-use bridge_lease::LeaseSettings;
-use bridge_postgres::{DatabasePassword, PostgresSettings};
 use bridge_runtime::{
     DeadLetterBounds, DeferralSpec, DeliveryMode, OnDeadLettersFull, OnExpired, OnFull,
     RetainPolicy,
@@ -255,8 +253,12 @@ routes:
     assert_eq!(one.dead_letters.on_full, OnDeadLettersFull::DiscardNewest);
 }
 
+#[cfg(feature = "postgres")]
 #[test]
 fn the_lease_fields_are_copied_to_their_settings() {
+    use bridge_lease::LeaseSettings;
+    use bridge_postgres::{DatabasePassword, PostgresSettings};
+
     let with = |bridge: &str, lease: &str| {
         let text = format!(
             "bridge: {bridge}\ndata_dir: d\nlease: {lease}\nsessions:\n  \
@@ -292,6 +294,7 @@ fn the_lease_fields_are_copied_to_their_settings() {
     assert_eq!(with("{ id: b }", &fields).store, store);
 }
 
+#[cfg(all(feature = "json-schema", feature = "postgres", feature = "protobuf"))]
 #[test]
 fn secrets_are_in_no_debug_output() {
     let text = sample("reference.yaml");

@@ -5,6 +5,7 @@ mod yaml;
 
 use super::*;
 
+#[cfg(all(feature = "json-schema", feature = "postgres", feature = "protobuf"))]
 #[test]
 fn every_sample_is_good_and_matches_the_schema() {
     let schema = Registry::default().json_schema();
