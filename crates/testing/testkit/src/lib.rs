@@ -46,7 +46,6 @@
     reason = "test code should fail loudly"
 )]
 
-#[cfg(feature = "browser")]
 pub mod browser;
 pub mod codec;
 pub mod containers;

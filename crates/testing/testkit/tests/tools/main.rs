@@ -7,7 +7,6 @@
     reason = "a failed unwrap or index fails the test"
 )]
 
-#[cfg(feature = "browser")]
 mod browser;
 mod client;
 mod listeners;
