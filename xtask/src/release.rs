@@ -311,6 +311,21 @@ mod tests {
         );
     }
 
+    /// `cargo install` reads a package without its dev-dependencies, and would fail with such a feature.
+    #[test]
+    fn no_feature_of_the_program_names_a_dev_dependency() {
+        let manifest = fs::read_to_string(root().join("crates/bridge/Cargo.toml")).unwrap();
+        let (shipped, for_tests) = manifest.split_once("[dev-dependencies]").unwrap();
+        for name in for_tests
+            .lines()
+            .filter_map(|it| it.split(['.', ' ']).next())
+        {
+            let is_named = shipped.contains(&format!("\"{name}/"));
+            let is_dependency = shipped.contains(&format!("\n{name}"));
+            assert!(is_dependency || !is_named, "{name}");
+        }
+    }
+
     #[test]
     fn each_file_with_the_version_gets_the_new_one() {
         for (path, before) in WITH_VERSION {
