@@ -69,6 +69,7 @@ fn sample(name: &str) -> String {
     std::fs::read_to_string(folder.join(name)).unwrap()
 }
 
+#[cfg(all(feature = "json-schema", feature = "postgres", feature = "protobuf"))]
 fn samples() -> Vec<String> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../config");
     let mut names: Vec<String> = std::fs::read_dir(folder)
