@@ -64,20 +64,50 @@ impl BindingLedger {
     /// If this does not happen in time; the message contains the ledger.
     pub async fn until(
         bridge: &BridgeProcess,
-        (route, binding): (&str, &str),
+        binding: (&str, &str),
         what: &str,
         deadline: Duration,
         condition: impl Fn(&Self) -> bool,
     ) -> Self {
+        Self::wait(bridge, binding, what, (deadline, deadline), &condition).await
+    }
+
+    /// Like [`Self::until`], but `timeout` begins again whenever the binding receives or delivers a
+    /// message. So a large backlog may take longer on a busy machine, up to ten times as long.
+    ///
+    /// # Panics
+    /// If this does not happen in time; the message contains the ledger.
+    pub async fn until_or_stalled(
+        bridge: &BridgeProcess,
+        binding: (&str, &str),
+        what: &str,
+        timeout: Duration,
+        condition: impl Fn(&Self) -> bool,
+    ) -> Self {
+        Self::wait(bridge, binding, what, (timeout, 10 * timeout), &condition).await
+    }
+
+    async fn wait(
+        bridge: &BridgeProcess,
+        (route, binding): (&str, &str),
+        what: &str,
+        (without_progress, in_all): (Duration, Duration),
+        condition: &impl Fn(&Self) -> bool,
+    ) -> Self {
         let begun = Instant::now();
+        let (mut moved, mut moved_at) = (0, begun);
         loop {
             let ledger = Self::of(&bridge.metrics().await, route, binding);
             if ledger.balances() && condition(&ledger) {
                 return ledger;
             }
+            if ledger.received + ledger.delivered != moved {
+                (moved, moved_at) = (ledger.received + ledger.delivered, Instant::now());
+            }
             assert!(
-                begun.elapsed() < deadline,
-                "after {deadline:?} the ledger does not balance, or not yet: {what}\n{ledger}"
+                moved_at.elapsed() < without_progress && begun.elapsed() < in_all,
+                "after {:?} the ledger does not balance, or not yet: {what}\n{ledger}",
+                begun.elapsed()
             );
             pause(begun).await;
         }
