@@ -122,8 +122,11 @@ keeps_a_message purge_and_install
 has_both_names
 
 # The commands of the book.
-sed -n '/^### Drop the old names/,/^## /s/^\$ sudo //p' new/usr/share/doc/mqtt-bridge/docs/src/upgrade.md >drop.sh
-keeps_a_message bash -eux drop.sh
+follow_book() {
+    sed -n "/^### $1/,/^##/s/^\\$ sudo //p" new/usr/share/doc/mqtt-bridge/docs/src/upgrade.md >book.sh
+    bash -eux book.sh
+}
+keeps_a_message follow_book 'Drop the old names'
 keeps_a_message dpkg --install new.deb
 [ "$(stat --format=%U:%G /var/lib/mqtt-bridge/journal)" = mqtt-bridge:mqtt-bridge ]
 [ ! -e /etc/bridge ]
@@ -133,10 +136,35 @@ keeps_a_message dpkg --install new.deb
 down_and_up() {
     systemctl stop mqtt-bridge
     dpkg --install old.deb
+    # With two files, it is not clear which one is in use.
+    touch /etc/bridge/bridge.yaml
+    if dpkg --install new.deb; then exit 1; fi
+    rm /etc/bridge/bridge.yaml
     dpkg --install new.deb
     systemctl start mqtt-bridge
 }
 keeps_a_message down_and_up
+forget_everything
+
+: === An installation from the archive, with a user and a unit of the administrator.
+useradd --system --user-group bridge
+install -d /etc/bridge
+install new/usr/bin/mqtt-bridge /usr/local/bin/
+printf '%s\n' '[Service]' User=bridge StateDirectory=bridge 'ExecStart=/usr/local/bin/mqtt-bridge run /etc/bridge/bridge.yaml' \
+    '[Install]' WantedBy=multi-user.target >/etc/systemd/system/mqtt-bridge.service
+systemctl daemon-reload
+hash -r
+start bridge
+to_the_package() {
+    systemctl disable --now mqtt-bridge
+    rm /etc/systemd/system/mqtt-bridge.service /usr/local/bin/mqtt-bridge
+    hash -r
+    dpkg --install new.deb | tee said
+    grep --quiet 'From the archive to the package' said
+    follow_book 'From the archive to the package'
+}
+keeps_a_message to_the_package
+[ "$(stat --format=%U "/proc/$(pid)")" = mqtt-bridge ]
 forget_everything
 
 : === An interrupted upgrade from 0.2.0, with a mount point, a link and a drop-in. Then a downgrade.
