@@ -31,6 +31,7 @@ pub(crate) fn run(args: &LongArgs) -> Result<()> {
 /// The checks that cannot use the build of the gate.
 fn other_builds(report: &mut Report) -> Result<()> {
     report.run(TaskStep::cargo("quick tests", "xtask test"))?;
+    report.run(TaskStep::cargo("plain cargo test", "test --locked"))?;
     // Only MQTT, without the demo and without traces.
     let smallest = "clippy -p mqtt-bridge --no-default-features --locked -- -D warnings";
     report.run(TaskStep::cargo("smallest build", smallest))?;
