@@ -13,7 +13,7 @@ bridge:
   # Required. The name of this bridge in logs and metrics.
   id: plant-7
 
-  # The name of this replica. It shows people which replica holds the lease. The default is the hostname.
+  # The name of this replica in the answers of the admin API, and as the holder of a lease. The default is the hostname.
   instance_id: plant-7-0
 
 # Required. The folder for everything that the bridge stores, such as waiting messages. Only one bridge may use it.

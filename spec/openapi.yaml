@@ -5,7 +5,11 @@ info:
   description: >-
     The admin API of the bridge. It shows the state of the bridge, and manages
     messages and dead letters. A change with the cookie of a page session also needs the
-    header `X-Bridge-Page`. Every error is an RFC 9457 problem.
+    header `X-Bridge-Page`. Every error is an RFC 9457 problem. If replicas share
+    their queue, `x-scope` says whether a call covers the whole `bridge` or one
+    `process`. Without a shared queue, each call covers one replica. An answer that covers
+    one replica names it in `only_replica` and in the header `Bridge-Replica`. A
+    request with this header is refused with 421 by all other replicas.
   license:
     name: Apache-2.0
     identifier: Apache-2.0
@@ -39,7 +43,7 @@ paths:
         required: false
         schema:
           type: string
-        example: telemetry~cloud~4711
+        example: telemetry~cloud~4711~9c1f03ab
       - name: id
         in: query
         description: Only the action with this id, with its `entries`.
@@ -86,11 +90,14 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   /api/v1/bindings:
     get:
       tags:
       - state
-      summary: List all bindings with their queues, dead letters and rates.
+      summary: |-
+        List all bindings with their queues, dead letters and rates. With a shared queue, these are the sums
+        of all replicas, whose reports are a few seconds old. `GET /api/v1/replicas` has those of each.
       operationId: bindings
       responses:
         "200":
@@ -105,13 +112,14 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   "/api/v1/bindings/{route}/{binding}/pause":
     post:
       tags:
       - delivery
       summary: |-
         Pause a binding: new messages wait in its queue. Only a resume ends the pause, not a restart.
-        If replicas share their queue, it holds in all of them.
+        If replicas share their queue, the call returns when all of them have paused the binding.
       operationId: pause
       parameters:
       - name: route
@@ -131,12 +139,19 @@ paths:
             application/json:
               schema:
                 $ref: "#/components/schemas/PauseResponse"
+        "207":
+          description: A replica has not confirmed this
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/PauseResponse"
         default:
           description: An error
           content:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   "/api/v1/bindings/{route}/{binding}/resend":
     post:
       tags:
@@ -183,6 +198,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   "/api/v1/bindings/{route}/{binding}/resume":
     post:
       tags:
@@ -207,12 +223,19 @@ paths:
             application/json:
               schema:
                 $ref: "#/components/schemas/PauseResponse"
+        "207":
+          description: A replica has not confirmed this
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/PauseResponse"
         default:
           description: An error
           content:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   /api/v1/bridge:
     get:
       tags:
@@ -232,6 +255,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   /api/v1/conditions:
     get:
       tags:
@@ -253,6 +277,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   /api/v1/config/plan:
     post:
       tags:
@@ -282,6 +307,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: process
   /api/v1/config/reload:
     post:
       tags:
@@ -310,6 +336,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: process
   /api/v1/dead-letters:
     get:
       tags:
@@ -419,7 +446,7 @@ paths:
         required: false
         schema:
           type: string
-        example: telemetry~cloud~4711
+        example: telemetry~cloud~4711~9c1f03ab
       - name: message_id
         in: query
         description: >-
@@ -456,6 +483,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   /api/v1/dead-letters/delete:
     post:
       tags:
@@ -496,6 +524,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   /api/v1/dead-letters/export:
     get:
       tags:
@@ -606,7 +635,7 @@ paths:
         required: false
         schema:
           type: string
-        example: telemetry~cloud~4711
+        example: telemetry~cloud~4711~9c1f03ab
       - name: message_id
         in: query
         description: >-
@@ -628,6 +657,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   /api/v1/dead-letters/groups:
     get:
       tags:
@@ -737,7 +767,7 @@ paths:
         required: false
         schema:
           type: string
-        example: telemetry~cloud~4711
+        example: telemetry~cloud~4711~9c1f03ab
       - name: message_id
         in: query
         description: >-
@@ -759,6 +789,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   /api/v1/dead-letters/import:
     post:
       tags:
@@ -797,6 +828,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   /api/v1/dead-letters/redrive:
     post:
       tags:
@@ -848,6 +880,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   /api/v1/dead-letters/total:
     get:
       tags:
@@ -957,7 +990,7 @@ paths:
         required: false
         schema:
           type: string
-        example: telemetry~cloud~4711
+        example: telemetry~cloud~4711~9c1f03ab
       - name: message_id
         in: query
         description: >-
@@ -979,6 +1012,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   "/api/v1/dead-letters/{id}":
     get:
       tags:
@@ -992,7 +1026,7 @@ paths:
         required: true
         schema:
           type: string
-        example: telemetry~cloud~4711
+        example: telemetry~cloud~4711~9c1f03ab
       responses:
         "200":
           description: The dead letter
@@ -1006,6 +1040,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   /api/v1/events:
     get:
       tags:
@@ -1025,6 +1060,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: process
   /api/v1/history:
     get:
       tags:
@@ -1044,13 +1080,14 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: process
   /api/v1/jobs:
     get:
       tags:
       - jobs
-      summary: >-
-        List the latest jobs, the newest first. After a restart of the bridge, the list
-        has only the resends that continue.
+      summary: |-
+        List the latest jobs, the newest first. A job is listed until the process that has run it ends; a resend
+        then continues.
       operationId: jobs
       responses:
         "200":
@@ -1058,13 +1095,14 @@ paths:
           content:
             application/json:
               schema:
-                $ref: "#/components/schemas/List_JobView"
+                $ref: "#/components/schemas/JobList"
         default:
           description: An error
           content:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   "/api/v1/jobs/{id}":
     get:
       tags:
@@ -1091,6 +1129,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   "/api/v1/jobs/{id}/cancel":
     post:
       tags:
@@ -1117,6 +1156,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   /api/v1/leave:
     post:
       tags:
@@ -1154,6 +1194,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: process
   /api/v1/messages:
     get:
       tags:
@@ -1266,7 +1307,7 @@ paths:
         required: false
         schema:
           type: string
-        example: telemetry~cloud~4711
+        example: telemetry~cloud~4711~9c1f03ab
       - name: message_id
         in: query
         description: >-
@@ -1309,6 +1350,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   /api/v1/messages/delete:
     post:
       tags:
@@ -1317,8 +1359,8 @@ paths:
         Delete messages from queues, dead letters and the archive, and remove their
         payloads from the store.
       description: |-
-        The job counts first. Its `notes` name what remains. If replicas share their queue, it only counts
-        the messages that wait at the others.
+        The job counts first. Its `notes` name what remains. If replicas share their queue, it deletes the
+        messages of all of them.
       operationId: delete_messages
       requestBody:
         content:
@@ -1339,6 +1381,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   "/api/v1/messages/{entry}":
     get:
       tags:
@@ -1354,7 +1397,7 @@ paths:
         required: true
         schema:
           type: string
-        example: telemetry~cloud~4711
+        example: telemetry~cloud~4711~9c1f03ab
       responses:
         "200":
           description: The message
@@ -1368,6 +1411,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   "/api/v1/messages/{entry}/give-up":
     post:
       tags:
@@ -1394,6 +1438,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   "/api/v1/messages/{entry}/try":
     post:
       tags:
@@ -1440,6 +1485,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   "/api/v1/queues/{route}/{binding}/reassign":
     post:
       tags:
@@ -1481,6 +1527,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   /api/v1/replicas:
     get:
       tags:
@@ -1509,6 +1556,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   /api/v1/routes:
     get:
       tags:
@@ -1528,6 +1576,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: process
   "/api/v1/routes/{route}/inject":
     post:
       tags:
@@ -1577,6 +1626,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   "/api/v1/routes/{route}/resync":
     post:
       tags:
@@ -1607,6 +1657,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   /api/v1/session:
     get:
       tags:
@@ -1626,6 +1677,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
     post:
       tags:
       - session
@@ -1639,7 +1691,7 @@ paths:
         required: true
       responses:
         "200":
-          description: The session is open; `Set-Cookie` contains its id
+          description: The session is open; `Set-Cookie` has its cookie
           content:
             application/json:
               schema:
@@ -1652,6 +1704,7 @@ paths:
                 $ref: "#/components/schemas/Problem"
       security:
       - {}
+      x-scope: bridge
     delete:
       tags:
       - session
@@ -1666,6 +1719,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   /api/v1/sessions:
     get:
       tags:
@@ -1685,6 +1739,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: process
   "/api/v1/sessions/{session}/reconnect":
     post:
       tags:
@@ -1715,6 +1770,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: process
   /api/v1/tap:
     get:
       tags:
@@ -1777,6 +1833,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+      x-scope: process
 components:
   schemas:
     AccessRole:
@@ -1809,6 +1866,9 @@ components:
           - string
           - "null"
           description: The `cursor` of the next page; absent on the last page.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
     ActionView:
       type: object
       description: Something that an operator did.
@@ -2002,7 +2062,9 @@ components:
           - type: "null"
     BridgeView:
       type: object
-      description: The bridge as a whole.
+      description: |-
+        The bridge as a whole. With a shared queue, the messages and the alarms are those of all replicas.
+        `configured`, `role`, `leave`, `sessions_down` and `budgets` are those of `replica`.
       required:
       - id
       - version
@@ -2023,9 +2085,7 @@ components:
           description: The newest 1,000 of these alarms.
         alarms_raised:
           type: integer
-          description: >-
-            How many alarms of the step `alarm` are raised now. A replica on standby has
-            none.
+          description: How many alarms of the step `alarm` are raised now.
           minimum: 0
         archive_begins:
           type:
@@ -2084,6 +2144,9 @@ components:
           type: string
           format: date-time
           description: The current time of the machine.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
         queued:
           type: integer
           format: int64
@@ -2100,7 +2163,9 @@ components:
           type:
           - string
           - "null"
-          description: The name of this replica, if replicas share their store.
+          description: >-
+            The name of the replica that answers, if the configuration is one for several
+            replicas.
         role:
           type:
           - string
@@ -2298,6 +2363,11 @@ components:
             - string
             - "null"
             description: The reading's own time, if a step has named it.
+      - type: object
+        properties:
+          only_replica:
+            type: string
+            description: The replica that has answered, if the answer covers no other.
       description: One dead letter with its payload.
     DeadLetterGroupList:
       type: object
@@ -2314,6 +2384,9 @@ components:
           items:
             $ref: "#/components/schemas/DeadLetterGroupView"
           description: The largest group first.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
     DeadLetterGroupView:
       type: object
       description: The dead letters of one binding that have the same reason.
@@ -2379,6 +2452,9 @@ components:
           description: |-
             The `cursor` of the next page; absent on the last page. If a search takes too long, a page
             has fewer entries than `limit`, or none, but still a next page.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
         total:
           type: integer
           format: int64
@@ -2410,6 +2486,9 @@ components:
           format: int64
           description: On how many dead letters `where` has failed. They do not count as matches.
           minimum: 0
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
         total:
           type: integer
           format: int64
@@ -2475,7 +2554,7 @@ components:
         id:
           type: string
           description: The id for all calls. It needs no escaping in a URL.
-          example: telemetry~cloud~4711
+          example: telemetry~cloud~4711~9c1f03ab
         last_refusal:
           type: string
           format: date-time
@@ -2618,6 +2697,9 @@ components:
           type: integer
           description: How many of them were deleted.
           minimum: 0
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
         requested:
           type: integer
           description: The number of selected dead letters.
@@ -2703,6 +2785,9 @@ components:
         dead_letter:
           type: string
           description: The id of the dead letter.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
     HeldUpView:
       type: object
       description: A binding at which a job cannot continue for now.
@@ -2734,6 +2819,9 @@ components:
       - step_seconds
       - points
       properties:
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
         points:
           type: array
           items:
@@ -2756,6 +2844,9 @@ components:
           type: integer
           description: How many of them are dead letters here, from this import or from an earlier one.
           minimum: 0
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
         requested:
           type: integer
           description: The number of lines.
@@ -2845,6 +2936,9 @@ components:
         message_id:
           type: string
           description: The id of the message.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
         stored:
           type: boolean
           description: |-
@@ -2878,6 +2972,25 @@ components:
           - string
           - "null"
           description: "With `wait`: `delivered`, `refused`, `deferred`, `dropped`, or `queued` if it still waits."
+    JobList:
+      type: object
+      description: The latest jobs.
+      required:
+      - items
+      properties:
+        gaps:
+          type: array
+          items:
+            type: string
+          description: Why jobs may be missing, in words.
+        items:
+          type: array
+          items:
+            $ref: "#/components/schemas/JobView"
+          description: The newest first; 100 at most.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
     JobOutcomesView:
       type: object
       description: >-
@@ -3006,6 +3119,9 @@ components:
         of_dead_letters:
           type: boolean
           description: Whether it works on dead letters, or on their originals.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
         outcomes:
           $ref: "#/components/schemas/JobOutcomesView"
           description: What became of its messages.
@@ -3035,6 +3151,9 @@ components:
         done:
           type: boolean
           description: Whether the replica has left, so that it can be removed.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
         remaining:
           type: array
           items:
@@ -3153,6 +3272,9 @@ components:
                   description: Messages since the start; absent in the first seconds.
                 - type: "null"
           description: The entries.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
     List_ConditionView:
       type: object
       description: A complete list.
@@ -3234,6 +3356,9 @@ components:
                 description: What kind of thing is wrong. Later versions may have more types.
                 example: destination_down
           description: The entries.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
     List_EventView:
       type: object
       description: A complete list.
@@ -3265,118 +3390,9 @@ components:
                 type: string
                 description: What has happened.
           description: The entries.
-    List_JobView:
-      type: object
-      description: A complete list.
-      required:
-      - items
-      properties:
-        items:
-          type: array
-          items:
-            type: object
-            description: A job and its progress.
-            required:
-            - id
-            - kind
-            - about
-            - state
-            - among
-            - looked_at
-            - matched
-            - done
-            - failed
-            - held_up
-            - started
-            properties:
-              about:
-                type: string
-                description: The selected messages, in words.
-              among:
-                type: integer
-                format: int64
-                description: >-
-                  How many dead letters it has to check; for a resend, about how many archived
-                  messages.
-                minimum: 0
-              deleted:
-                oneOf:
-                - $ref: "#/components/schemas/DeletedView"
-                  description: What a delete of messages has deleted, or would delete.
-                - type: "null"
-              done:
-                type: integer
-                format: int64
-                description: |-
-                  How many of the matching ones it has moved, deleted or resent. The steps of a resend have dropped
-                  those that are neither here nor in `failed`.
-                minimum: 0
-              dry_run:
-                type: boolean
-                description: Whether it only counts what it would do.
-              ended:
-                type:
-                - string
-                - "null"
-                format: date-time
-                description: When it ended; absent while it runs.
-              failed:
-                type: object
-                description: |-
-                  How many of the matching ones have failed, by outcome. For a resend, `gaps` counts the periods in which
-                  messages may be missing; `notes` names them.
-                additionalProperties:
-                  type: integer
-                  format: int64
-                  minimum: 0
-                propertyNames:
-                  type: string
-              held_up:
-                type: array
-                items:
-                  $ref: "#/components/schemas/HeldUpView"
-                description: >-
-                  The bindings at which the job cannot continue for now. It continues at the
-                  others.
-              id:
-                type: string
-                description: The id of the job.
-              kind:
-                type: string
-                description: "`redrive`, `delete` or `resend`."
-              looked_at:
-                type: integer
-                format: int64
-                description: How many of them it has checked.
-                minimum: 0
-              matched:
-                type: integer
-                format: int64
-                description: How many of the checked ones match its filter.
-                minimum: 0
-              notes:
-                type: array
-                items:
-                  type: string
-                description: >-
-                  Why it has failed, and what else an operator should know, such as gaps in the
-                  archive.
-              of_dead_letters:
-                type: boolean
-                description: Whether it works on dead letters, or on their originals.
-              outcomes:
-                $ref: "#/components/schemas/JobOutcomesView"
-                description: What became of its messages.
-              started:
-                type: string
-                format: date-time
-                description: When it began.
-              state:
-                type: string
-                description: |-
-                  `running`, `done`, `cancelled` or `failed`. A resend that is `interrupted` continues at the next
-                  start, or at another replica.
-          description: The entries.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
     List_ReplicaView:
       type: object
       description: A complete list.
@@ -3414,6 +3430,9 @@ components:
                 format: date-time
                 description: When it has shown its bindings last.
           description: The entries.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
     List_RouteView:
       type: object
       description: A complete list.
@@ -3473,6 +3492,9 @@ components:
                   type: string
                 description: Its topic filters.
           description: The entries.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
     List_SessionView:
       type: object
       description: A complete list.
@@ -3541,6 +3563,9 @@ components:
                 type: string
                 description: "`MQTT`, `HTTP`, `Kafka`, `Redis Streams`, or the name of another transport."
           description: The entries.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
     LoginRequest:
       type: object
       description: The request to log in.
@@ -3565,6 +3590,9 @@ components:
           type: string
           description: The name of the token.
           example: alice
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
         read_only:
           type: boolean
           description: Whether the client can only read.
@@ -3574,7 +3602,7 @@ components:
         who:
           type: string
           description: The name, and how the client has logged in.
-          example: alice (page session 3 of token 9f86d0)
+          example: alice (page session 9c1f03ab of token 9f86d0)
     MessageDetail:
       allOf:
       - $ref: "#/components/schemas/MessageView"
@@ -3606,6 +3634,11 @@ components:
           retain:
             type: boolean
             description: The retain flag.
+      - type: object
+        properties:
+          only_replica:
+            type: string
+            description: The replica that has answered, if the answer covers no other.
       description: A waiting message with its payload.
     MessagePage:
       type: object
@@ -3637,6 +3670,9 @@ components:
           description: |-
             The `cursor` of the next page; absent on the last page. If a search takes too long, a page
             has fewer messages than `limit`, or none, but still a next page.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
         originals:
           type: array
           items:
@@ -3850,7 +3886,7 @@ components:
           - string
           - "null"
           description: The id of this entry, for `mqtt-bridge queue` and `mqtt-bridge dead-letters`.
-          example: telemetry~cloud~4711
+          example: telemetry~cloud~4711~9c1f03ab
         id:
           type: string
           description: "The id of the message: the same at all of its bindings."
@@ -3895,7 +3931,7 @@ components:
           type:
           - string
           - "null"
-          description: The replica at which it waits, if that is not the one that answers.
+          description: The replica at which it waits, if replicas share their queue.
         resent:
           type: boolean
           description: Whether a resend has made it from that message.
@@ -3997,12 +4033,22 @@ components:
         changed:
           type: boolean
           description: Whether this call has changed it.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
         paused:
           type: boolean
           description: Whether it is paused now.
         route:
           type: string
           description: The name of the route.
+        unconfirmed:
+          type: array
+          items:
+            type: string
+          description: >-
+            The replicas with the same queue that have not confirmed this. They follow when
+            they reach the database.
     PlannedBinding:
       type: object
       description: What would happen to a binding.
@@ -4148,6 +4194,9 @@ components:
           - "null"
           description: The line of the body with the problem, from 1.
           minimum: 0
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
         status:
           type: integer
           format: int32
@@ -4296,6 +4345,9 @@ components:
         from:
           type: string
           description: The removed binding.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
         to:
           type: string
           description: The binding that has its messages now.
@@ -4307,6 +4359,9 @@ components:
       - outcome
       - summary
       properties:
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
         outcome:
           type: string
           description: |-
@@ -4366,6 +4421,9 @@ components:
           type: integer
           description: How many of them have moved to their queues, or would move.
           minimum: 0
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
         requested:
           type: integer
           description: The number of selected dead letters.
@@ -4437,6 +4495,9 @@ components:
           items:
             type: string
           description: Every change in words.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
         queues:
           type: array
           items:
@@ -4479,6 +4540,9 @@ components:
           description: One line for each change. Empty if the file is the same as before.
           example:
           - "binding telemetry/cloud: is new"
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
     RemovedBinding:
       type: object
       description: A binding that is no longer in the configuration, but still has messages.
@@ -4493,9 +4557,7 @@ components:
         dead_letters:
           type: integer
           format: int64
-          description: >-
-            How many dead letters it has. With a shared queue, those that this replica
-            counts.
+          description: How many dead letters it has.
           minimum: 0
         route:
           type: string
@@ -4626,6 +4688,9 @@ components:
       - route
       - summary
       properties:
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
         route:
           type: string
           description: The name of the route.
@@ -4963,6 +5028,9 @@ components:
         entry:
           type: string
           description: The id of the entry.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
         reason:
           type:
           - string

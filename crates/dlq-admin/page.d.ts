@@ -35,7 +35,7 @@ declare global {
 		path: P,
 		options: OptionsOf<paths[P]['get']>,
 		signal: AbortSignal,
-		opened: () => void,
+		opened: (replica: string | null) => void,
 		each: (records: AnswerOf<paths[P]['get']>[]) => void,
 	) => Promise<void>;
 	interface CallOptions {

@@ -44,6 +44,7 @@ env: []
 envFrom: []
 
 # For example [{ name: hooks, containerPort: 8088 }] for an HTTP source. The Service NAME-ports leads to these ports.
+# The port of the admin API may be among them only if the configuration has `store.postgres`.
 extraPorts: []
 
 # For example for certificates.

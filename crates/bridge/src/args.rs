@@ -36,14 +36,25 @@ fn find_config(given: Option<&Path>) -> Option<PathBuf> {
     let defaults = [LOCAL_CONFIG, SYSTEM_CONFIG, OLD_SYSTEM_CONFIG].map(PathBuf::from);
     given
         .map(Path::to_owned)
-        .or_else(|| env::var_os("BRIDGE_CONFIG").map(PathBuf::from))
+        .or_else(config_in_environment)
         .or_else(|| defaults.into_iter().find(|path| path.exists()))
+}
+
+/// What `BRIDGE_CONFIG` names. If it has the text of a configuration, it names itself: as the name of a
+/// file, that text would appear in an error, with its secrets.
+fn config_in_environment() -> Option<PathBuf> {
+    let value = env::var_os("BRIDGE_CONFIG")?;
+    let text = value.to_string_lossy();
+    if text.trim().contains('\n') || text.starts_with('{') {
+        return Some("env:BRIDGE_CONFIG".into());
+    }
+    Some(value.into())
 }
 
 /// The option that names the configuration file.
 #[derive(Debug, Args)]
 pub(crate) struct ConfigArgs {
-    #[arg(long, short, value_name = "FILE", help = config_help("The configuration file"))]
+    #[arg(long, short, value_name = "FILE", help = config_help("The configuration file, or env:NAME for a variable with its text"))]
     config: Option<PathBuf>,
 }
 

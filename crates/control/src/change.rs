@@ -134,7 +134,7 @@ impl Control {
                     verdict,
                     waits,
                     seq,
-                    ..
+                    message_id,
                 } = &mut result.outcome
                 {
                     let binding = &result.id.binding;
@@ -147,8 +147,8 @@ impl Control {
                     }
                     *verdict = shared.verdict(binding, watched.take(), deadline).await;
                     if let Some(RedriveVerdict::Queued | RedriveVerdict::Deferred) = verdict {
-                        let (binding, seq) = (binding.clone(), *seq);
-                        *waits = shared.find_view(&EntryId { binding, seq }).await;
+                        let entry = EntryId::new(binding, *seq, *message_id);
+                        *waits = shared.find_view(&entry).await;
                     }
                 }
             }
@@ -172,7 +172,7 @@ impl ControlShared {
         let (filter, limit) = match selection {
             Selection::Ids(ids) => {
                 let mut ids = ids.clone();
-                ids.sort_by(|a, b| (a.seq, &a.binding).cmp(&(b.seq, &b.binding)));
+                ids.sort_by(|a, b| (a.seq, a).cmp(&(b.seq, b)));
                 ids.dedup();
                 return Ok(ids);
             }
@@ -180,7 +180,7 @@ impl ControlShared {
         };
         let mut scan = DeadLetterScan::new(
             ReadOrder::OldestFirst,
-            self.bindings(filter),
+            self.bindings(filter).await?,
             filter.clone(),
         );
         let mut chosen = Vec::new();
@@ -206,21 +206,23 @@ impl ControlShared {
             let letter = self.dead_letter(id).await?;
             Ok::<_, StoreError>(letter.map(|letter| MessageFacts::of(&letter.stored)))
         };
-        let known = match kind {
-            JobKind::Redrive => join_all(ids.iter().map(facts)).await,
-            // A delete also works for entries that cannot be read.
-            JobKind::Delete => vec![Ok(None); ids.len()],
-        };
+        let known = join_all(ids.iter().map(facts)).await;
         let mut begun = Vec::with_capacity(ids.len());
         for (id, facts) in ids.iter().zip(known) {
             let message_id = self.new_id();
             let change = match (kind, facts) {
-                (JobKind::Delete, _) => DeadLetterAction::Delete,
+                (JobKind::Delete, Ok(facts)) => DeadLetterAction::Delete {
+                    exists: facts.is_some(),
+                },
+                // A list gives this tag to an entry that cannot be read.
+                (JobKind::Delete, Err(StoreError::Damaged { .. })) if id.tag == 0 => {
+                    DeadLetterAction::Delete { exists: true }
+                }
                 (JobKind::Redrive, Ok(facts)) if options.dry_run => {
                     DeadLetterAction::DryRun { facts }
                 }
                 (JobKind::Redrive, Ok(facts)) => DeadLetterAction::Redrive { message_id, facts },
-                (JobKind::Redrive, Err(failure)) => {
+                (_, Err(failure)) => {
                     begun.push((ready(failure.into()).boxed(), None));
                     continue;
                 }

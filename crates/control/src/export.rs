@@ -45,8 +45,8 @@ impl Control {
     /// the store cannot be read.
     pub async fn export(&self, filter: DeadLetterFilter) -> Result<DeadLetterExport, ControlError> {
         let shared = self.running()?;
-        let mut scan =
-            DeadLetterScan::new(ReadOrder::OldestFirst, shared.bindings(&filter), filter);
+        let bindings = shared.bindings(&filter).await?;
+        let mut scan = DeadLetterScan::new(ReadOrder::OldestFirst, bindings, filter);
         scan.read_ahead(&shared).await?;
         let control = self.clone();
         Ok(DeadLetterExport { control, scan })

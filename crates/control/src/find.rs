@@ -123,11 +123,16 @@ pub struct FoundPage {
     pub archive: Option<ArchiveSearch>,
 }
 
-/// The number of an entry of the store, and why and when it was given up if it is a dead letter.
-pub(crate) type EntryFacts<'a> = (Seq, Option<&'a DeadLetterInfo>);
+/// The number and the tag of an entry of the store, and why and when it was given up if it is a
+/// dead letter.
+pub(crate) type EntryFacts<'a> = (Seq, u32, Option<&'a DeadLetterInfo>);
 
-pub(crate) const fn facts_of(entry: &StoredEntry) -> EntryFacts<'_> {
-    (entry.seq, entry.dead_letter.as_ref())
+pub(crate) fn facts_of(entry: &StoredEntry) -> EntryFacts<'_> {
+    (
+        entry.seq,
+        EntryId::tag_of(entry),
+        entry.dead_letter.as_ref(),
+    )
 }
 
 impl MessageFilter {
@@ -142,10 +147,10 @@ impl MessageFilter {
         binding: &BindingKey,
         entry: Option<EntryFacts<'_>>,
     ) -> bool {
-        let Some((seq, letter)) = entry else {
+        let Some((seq, tag, letter)) = entry else {
             return !self.names_entries();
         };
-        let is_named = |id: &EntryId| id.seq == seq && id.binding == *binding;
+        let is_named = |id: &EntryId| (id.seq, id.tag, &id.binding) == (seq, tag, binding);
         (self.given_up == DeadLetterSelector::ALL
             || letter.is_some_and(|it| self.given_up.matches(it)))
             && (self.entries.is_empty() || self.entries.iter().any(is_named))
@@ -493,19 +498,28 @@ impl ControlShared {
                 None
             }
         };
-        // Messages move from other replicas to this one and to the dead letters, never back. In this
-        // order, the search misses none that moves meanwhile.
+        // Waiting messages become dead letters. In this order, the search misses none that does meanwhile.
         if start.is_none() {
             self.find_at_peers(filter, most, from, &mut batch).await?;
             if batch.next != SearchProgress::End {
                 return Ok(batch);
             }
         }
-        let mut bindings = self.runtime.store.bindings();
+        let (mut bindings, views) = match self.running_peers() {
+            Some(_) => (
+                self.all_with_dead_letters().await?,
+                &[View::DeadLetters][..],
+            ),
+            None => (self.runtime.store.bindings(), &VIEWS[..]),
+        };
         bindings.retain(|key| filter.which.matches_binding(key));
         bindings.sort();
         let began = Instant::now();
-        for view in VIEWS.into_iter().filter(|view| filter.includes_view(*view)) {
+        for view in views
+            .iter()
+            .copied()
+            .filter(|view| filter.includes_view(*view))
+        {
             for binding in &bindings {
                 let mut reached = match start {
                     Some(start) if start.is_behind(view, binding) => continue,
@@ -524,7 +538,7 @@ impl ControlShared {
                         break;
                     }
                     for stored_entry in page {
-                        reached.pass(stored_entry.seq);
+                        reached.pass(&stored_entry);
                         match self.found_entry(
                             filter,
                             &reached,

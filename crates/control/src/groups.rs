@@ -97,7 +97,7 @@ impl Control {
         filter: &DeadLetterFilter,
     ) -> Result<DeadLetterGroups, ControlError> {
         let shared = self.running()?;
-        let bindings = shared.bindings(filter);
+        let bindings = shared.bindings(filter).await?;
         // Each known reason gets its share of the time, so that a large group hides no small one.
         let mut parts = BTreeMap::new();
         for binding in &bindings {

@@ -200,9 +200,8 @@ impl ImportPipeline {
             Ok(watched) => tokio::select! {
                 biased;
                 result = watched => match result {
-                    Ok(WatchResult::Dead(seq, _)) => {
-                        let binding = origin.0.clone();
-                        let made = EntryId { binding, seq };
+                    Ok(WatchResult::Dead(seq, message, _)) => {
+                        let made = EntryId::new(&origin.0, seq, message);
                         self.imports.insert(origin, made.clone());
                         EntryOutcome::Imported(made)
                     }

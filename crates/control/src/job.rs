@@ -31,7 +31,7 @@ use bridge_core::{BindingKey, BoxFuture, MessageId, Timestamp};
 use parking_lot::MutexGuard;
 use tokio_util::sync::CancellationToken;
 
-pub use self::delete::{DeletedCounts, Deletion};
+pub use self::delete::{DeleteRole, DeletedCounts, Deletion, PartResults, PartRunner};
 pub use self::outcomes::JobOutcomes;
 pub use self::resend::{InterruptedResend, Resend};
 use self::worker::JobWorker;
@@ -316,7 +316,7 @@ impl Control {
         let usage = |key| shared.runtime.store.usage(&key).dead_letters.entries;
         let task = JobTask::DeadLetters(kind, filter.clone());
         let job = JobStatus {
-            among: shared.bindings(&filter).into_iter().map(usage).sum(),
+            among: shared.known_bindings(&filter).into_iter().map(usage).sum(),
             ..JobStatus::new(shared.new_id(), task)
         };
         let cancelled = shared.add_job(&job)?;

@@ -27,8 +27,8 @@ mod waiting;
 use std::sync::{Arc, OnceLock, Weak};
 
 use bridge_core::{
-    BindingKey, InvalidStep, MessageId, PeerQueues, ReadFrom, ReadLimit, RetainedError, Seq, Step,
-    StoreError,
+    BindingKey, InvalidStep, MessageId, Name, PeerQueues, ReadFrom, ReadLimit, RetainedError, Seq,
+    Step, StoreError,
 };
 use bridge_runtime::operator::{RuntimeHandle, TooManyTaps};
 use bridge_runtime::{TapFilter, TapReceiver};
@@ -37,8 +37,10 @@ use futures_util::future::try_join_all;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
+pub use bridge_core::{EntryId, InvalidEntryId};
+
 pub use self::change::{JobKind, MAX_PER_CALL, RedriveOptions, Selection};
-pub use self::dead_letter::{DeadLetter, DeadLetterSummary, EntryId, InvalidEntryId};
+pub use self::dead_letter::{DeadLetter, DeadLetterSummary};
 pub use self::export::{DeadLetterExport, Exported};
 pub use self::filter::{DeadLetterFilter, DeadLetterSearch};
 pub use self::find::{
@@ -51,8 +53,8 @@ pub use self::import::{DeadLetterImport, Importer};
 pub use self::inject::{InjectReport, InjectTarget};
 use self::job::JobTable;
 pub use self::job::{
-    DeletedCounts, Deletion, InterruptedResend, JobId, JobObserver, JobOutcomes, JobStall,
-    JobState, JobStatus, JobTask, Resend,
+    DeleteRole, DeletedCounts, Deletion, InterruptedResend, JobId, JobObserver, JobOutcomes,
+    JobStall, JobState, JobStatus, JobTask, PartResults, PartRunner, Resend,
 };
 pub use self::list::{ListCursor, ListPage, MatchCount};
 use self::moves::MoveTracker;
@@ -131,7 +133,7 @@ pub enum ControlError {
     #[error("the configuration has this binding; only an orphaned queue can be reassigned")]
     QueueInUse,
     /// Another replica serves the route.
-    #[error("this replica is on standby for the route; send the request to the active one")]
+    #[error("this replica is on standby for the route, so only the active replica can do this")]
     OnStandby,
     /// The source of the route has not sent all its retained messages.
     #[error("cannot fetch the retained messages of the route: {0}")]
@@ -175,7 +177,7 @@ pub enum ControlError {
     TooManyToDelete(usize),
     /// A delete cannot run beside another delete or a resend.
     #[error(
-        "a delete cannot run beside another delete or a resend; `mqtt-bridge jobs show` lists those of a replica"
+        "a delete cannot run beside another delete or a resend; `mqtt-bridge jobs show` lists the jobs"
     )]
     DeleteConflict,
     /// Entries are deleted, but the store still has their bytes.
@@ -193,7 +195,7 @@ pub enum ControlError {
 struct ControlShared {
     runtime: Arc<RuntimeHandle>,
     compile_filter: OnceLock<Arc<dyn CompileFilter>>,
-    /// The messages that wait at other replicas.
+    /// Reads the messages of all replicas, if they share their queue.
     peers: OnceLock<Arc<dyn PeerQueues>>,
     moves: Mutex<MoveTracker>,
     selection_permits: Arc<Semaphore>,
@@ -243,11 +245,35 @@ impl Controller {
 impl ControlShared {
     /// Every binding that matches `filter` and has dead letters, also if it is not in the
     /// configuration.
-    fn bindings(&self, filter: &DeadLetterFilter) -> Vec<BindingKey> {
+    async fn bindings(&self, filter: &DeadLetterFilter) -> Result<Vec<BindingKey>, StoreError> {
+        let mut bindings = self.known_bindings(filter);
+        if let Some(peers) = self.running_peers() {
+            let keys = peers.with_dead_letters().await?;
+            let names = keys.iter().map(|key| self.runtime.name_of(key));
+            bindings.extend(names.filter(|name| filter.matches_binding(name)));
+            bindings.sort();
+            bindings.dedup();
+        }
+        Ok(bindings)
+    }
+
+    /// Like [`Self::bindings`], for all dead letters.
+    async fn all_with_dead_letters(&self) -> Result<Vec<BindingKey>, StoreError> {
+        self.bindings(&DeadLetterFilter::default()).await
+    }
+
+    /// Like [`Self::bindings`], without asking a shared store. The dead letters of the last seconds may
+    /// be missing, if other replicas have made them.
+    fn known_bindings(&self, filter: &DeadLetterFilter) -> Vec<BindingKey> {
         let mut bindings = self.runtime.store.bindings();
         bindings.retain(|key| filter.matches_binding(key));
         bindings.retain(|key| self.runtime.store.has_dead_letters(key));
         bindings
+    }
+
+    /// The queues of all replicas, if this process is one of these replicas.
+    fn running_peers(&self) -> Option<&Arc<dyn PeerQueues>> {
+        self.peers.get().filter(|_| self.runtime.is_delivering)
     }
 
     /// Checks that the route and the binding of `filter` are in the configuration or in the store.
@@ -330,7 +356,7 @@ impl ControlShared {
             .runtime
             .store
             .read_dead_letters(&id.binding, which, from, limit);
-        let found = found.await?.pop().filter(|entry| entry.seq == id.seq);
+        let found = found.await?.pop().filter(|entry| id.may_name(entry));
         found
             .map(|entry| DeadLetter::of(&id.binding, entry))
             .transpose()
@@ -385,6 +411,16 @@ impl Control {
     /// [`ControlError::TooManyTaps`] if no further tap may be opened.
     pub fn tap_outcomes(&self, waiting: usize) -> Result<TapReceiver, ControlError> {
         Ok(self.running()?.runtime.tap_outcomes(waiting)?)
+    }
+
+    /// Whether this replica sends the new messages of `route`. With a shared queue, a standby does not.
+    pub fn serves(&self, route: &Name) -> bool {
+        let Ok(shared) = self.running() else {
+            return false;
+        };
+        let topology = shared.runtime.topology.current();
+        let mut bindings = topology.bindings.keys().filter(|key| key.route == *route);
+        bindings.all(|key| shared.runtime.store.queue_ownership().sends(key))
     }
 
     /// The trail, which also records what operators do. After a stop, this is one that is off.

@@ -7,7 +7,6 @@ use std::time::Duration;
 use bridge_core::Seq;
 use tokio::time::{Instant, timeout};
 
-use crate::dead_letter::number_of;
 use crate::scan::{DeadLetterScan, ReadOrder};
 use crate::{
     Control, ControlError, DeadLetterFilter, DeadLetterSummary, EntryId, InvalidEntryId,
@@ -33,9 +32,9 @@ pub struct ListCursor {
 impl ListCursor {
     /// The position at which the list of one binding continues with the entry `id`.
     pub fn at(id: &EntryId) -> Self {
-        let (binding, seq) = (id.binding.clone(), Seq::new(id.seq.get().saturating_add(1)));
+        let seq = Seq::new(id.seq.get().saturating_add(1));
         Self {
-            seen: EntryId { binding, seq },
+            seen: EntryId { seq, ..id.clone() },
             counted: 0,
         }
     }
@@ -54,10 +53,7 @@ impl FromStr for ListCursor {
         let (seen, counted) = text.rsplit_once('~').ok_or(InvalidEntryId::Parts)?;
         Ok(Self {
             seen: seen.parse()?,
-            counted: match counted {
-                "0" => 0,
-                text => number_of(text).ok_or(InvalidEntryId::Number)?,
-            },
+            counted: counted.parse().map_err(|_| InvalidEntryId::Number)?,
         })
     }
 }
@@ -116,7 +112,7 @@ impl Control {
     ) -> Result<ListPage, ControlError> {
         let shared = self.running()?;
         let (began, limit) = (Instant::now(), limit.max(1));
-        let bindings = shared.bindings(filter);
+        let bindings = shared.bindings(filter).await?;
         let known = if filter.reads_messages() {
             None
         } else {
@@ -189,7 +185,7 @@ impl Control {
         within: Duration,
     ) -> Result<MatchCount, ControlError> {
         let shared = self.running()?;
-        let bindings = shared.bindings(filter);
+        let bindings = shared.bindings(filter).await?;
         if !filter.reads_messages() {
             return Ok(MatchCount::Exact(shared.count(&bindings, filter).await?));
         }

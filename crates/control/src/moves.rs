@@ -27,10 +27,10 @@ pub(crate) enum DeadLetterAction {
         facts: Option<MessageFacts>,
     },
     /// Change nothing; the outcome says what a redrive would do.
-    DryRun {
-        facts: Option<MessageFacts>,
-    },
-    Delete,
+    DryRun { facts: Option<MessageFacts> },
+    /// `exists` is false if the store had no such entry a moment ago. The store knows only numbers, and
+    /// this number may belong to another message.
+    Delete { exists: bool },
 }
 
 /// What decides whether a message can return to the queue. The default is for a message that cannot
@@ -127,7 +127,7 @@ impl ControlShared {
             return Err(EntryOutcome::Stopping);
         }
         let served = self.runtime.topology.binding(&letter.binding);
-        let EntryId { binding, seq } = letter.clone();
+        let EntryId { binding, seq, .. } = letter.clone();
         let wanted = match change {
             DeadLetterAction::Redrive { facts, .. } | DeadLetterAction::DryRun { facts } => {
                 let facts = facts.ok_or(EntryOutcome::NotFound)?;
@@ -145,7 +145,8 @@ impl ControlShared {
                 };
                 Move::Redrive { binding, seq, id }
             }
-            DeadLetterAction::Delete => Move::Delete { binding, seq },
+            DeadLetterAction::Delete { exists: false } => return Err(EntryOutcome::NotFound),
+            DeadLetterAction::Delete { exists: true } => Move::Delete { binding, seq },
         };
         let answer = self.runtime.store.apply(wanted);
         let concluded = self

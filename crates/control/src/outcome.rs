@@ -43,7 +43,7 @@ pub enum EntryOutcome {
     GivenUp,
     /// The message is being sent or moved now. Nothing was changed.
     BeingSent,
-    /// There is no such entry.
+    /// There is no such entry: it has left, or the id is of another store.
     NotFound,
     /// The configuration has no such binding. Nothing was changed.
     BindingNotFound,
@@ -168,12 +168,9 @@ impl RedriveVerdict {
             WatchResult::Dropped(policy) => Self::Dropped {
                 policy: policy.as_str(),
             },
-            WatchResult::Dead(seq, reason) => Self::Refused {
+            WatchResult::Dead(seq, message, reason) => Self::Refused {
                 reason,
-                dead_letter: EntryId {
-                    binding: binding.clone(),
-                    seq,
-                },
+                dead_letter: EntryId::new(binding, seq, message),
             },
         }
     }

@@ -34,6 +34,27 @@ impl Control {
         Ok(())
     }
 
+    /// Pauses and resumes the bindings now, as the record of the replicas says.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Stopping`] if the bridge is stopping, or [`ControlError::Store`] if the
+    /// record cannot be read.
+    pub async fn follow_pauses(&self) -> Result<(), ControlError> {
+        let runtime = &self.running()?.runtime;
+        runtime.refresh_names().await?;
+        runtime.follow_pauses();
+        Ok(())
+    }
+
+    /// Whether this replica has no messages under a name that the configuration does not have either.
+    pub fn lacks_queue(&self, name: &BindingKey) -> bool {
+        let found = self
+            .running()
+            .and_then(|shared| shared.require_unbound(name));
+        found == Err(ControlError::NoSuchQueue)
+    }
+
     /// Gives the waiting messages and the dead letters of the orphaned queue `from` to the binding
     /// `to`. They are not copied, and keep their order of arrival.
     ///

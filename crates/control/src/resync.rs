@@ -23,10 +23,7 @@ impl Control {
         let route = route.ok_or(ControlError::NoSuchRoute)?.clone();
         let source = topology.source(&route.source).cloned();
         let source = source.ok_or(ControlError::NoSuchSession)?;
-        if !route
-            .keys()
-            .all(|key| shared.runtime.store.queue_ownership().sends(&key))
-        {
+        if !self.serves(&route.name) {
             return Err(ControlError::OnStandby);
         }
         let stopping = shared.runtime.stopping.clone();

@@ -118,11 +118,11 @@ impl DeadLetterReader {
         self.is_at_end = self.at.is_none_or(|at| last.is_some_and(|last| at >= last));
         page.retain(|entry| last.is_none_or(|last| entry.seq <= last));
         let found = |entry: StoredEntry| {
-            let (binding, seq) = (self.binding.clone(), entry.seq);
-            let letter = DeadLetter::of(&binding, entry);
+            let id = EntryId::of(&self.binding, &entry);
+            let letter = DeadLetter::of(&self.binding, entry);
             let taken = |letter: &DeadLetter| filter.matches(&letter.stored, &letter.info);
             ScannedEntry {
-                id: EntryId { binding, seq },
+                id,
                 letter: letter.map(|letter| Some(letter).filter(taken)),
             }
         };
@@ -158,7 +158,7 @@ async fn searched(
     let searching = spawn_blocking(move || {
         for letter in page.iter_mut().flat_map(|entry| &mut entry.letter) {
             letter.take_if(|it| {
-                let facts = Some((it.id.seq, Some(&it.info)));
+                let facts = Some((it.id.seq, it.id.tag, Some(&it.info)));
                 !shared.matches(&filter, &it.id.binding, (&it.stored, facts), None)
             });
         }

@@ -1,5 +1,6 @@
 //! What an operator can do with a message that is queued or deferred.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,7 +20,7 @@ const ONE: ReadLimit = ReadLimit {
 };
 
 impl Control {
-    /// A complete message that is queued or deferred; `None` if it does not wait any more.
+    /// A complete message that is queued or deferred at any replica; `None` if it does not wait any more.
     ///
     /// # Errors
     ///
@@ -30,13 +31,40 @@ impl Control {
         id: &EntryId,
     ) -> Result<Option<(FoundMessage, Arc<StoredMessage>)>, ControlError> {
         let shared = self.running()?;
-        Ok(match shared.entry(id).await? {
-            Some(entry) => {
-                let stored = entry.message.clone()?;
-                Some((shared.located(id, entry, &stored), stored))
-            }
-            None => None,
-        })
+        if let Some(entry) = shared.entry(id).await? {
+            let stored = entry.message.clone()?;
+            return Ok(Some((shared.located(id, entry, &stored), stored)));
+        }
+        let entry = shared.entry_at_peers(id).await?;
+        let Some(entry) = entry.filter(|entry| entry.dead_letter.is_none()) else {
+            return Ok(None);
+        };
+        let stored = entry.message.clone()?;
+        let sent_to = shared.sent_to(&id.binding, &stored);
+        let place = shared.location_at_peers(&id.binding, entry);
+        Ok(Some((
+            shared.found(&id.binding, &stored, sent_to, place),
+            stored,
+        )))
+    }
+
+    /// Whether the message is queued or deferred at this replica, which can then try it or give it up.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Stopping`] if the bridge is stopping, or [`ControlError::Store`] if
+    /// the store cannot be read.
+    pub async fn waits_here(&self, id: &EntryId) -> Result<bool, ControlError> {
+        Ok(self.running()?.entry(id).await?.is_some())
+    }
+
+    /// For each binding whose messages are delayed at this replica, the reason in words.
+    pub fn obstacles(&self) -> BTreeMap<String, String> {
+        let obstacles = self.running().map(|shared| shared.obstacles());
+        let obstacles = obstacles.unwrap_or_default().into_iter();
+        obstacles
+            .map(|(binding, condition)| (binding.to_string(), condition.to_string()))
+            .collect()
     }
 
     /// Retries a waiting message now, or the message that it waits behind. Returns what became of
@@ -114,7 +142,7 @@ impl Control {
                     Err(GiveUpError::BeingSent) => return Ok(EntryOutcome::BeingSent),
                 }
                 Ok(match tokio::time::timeout(STORE_TIMEOUT, watched).await {
-                    Ok(Ok(WatchResult::Dead(_, Reason::GivenUpByOperator))) => {
+                    Ok(Ok(WatchResult::Dead(_, _, Reason::GivenUpByOperator))) => {
                         EntryOutcome::GivenUp
                     }
                     // The message was delivered or dropped at the same moment.
@@ -150,7 +178,7 @@ impl ControlShared {
             .store
             .read(&id.binding, view, after, ONE)
             .await?;
-        Ok(page.into_iter().find(|entry| entry.seq == id.seq))
+        Ok(page.into_iter().find(|entry| id.may_name(entry)))
     }
 
     fn located(&self, id: &EntryId, entry: StoredEntry, stored: &StoredMessage) -> FoundMessage {

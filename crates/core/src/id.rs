@@ -204,6 +204,14 @@ impl MessageId {
         self.0.into_bytes()
     }
 
+    /// 32 bits that tell this id from most others, and are never 0.
+    pub const fn tag(self) -> u32 {
+        let [.., a, b, c, d, n0, n1, n2, n3] = self.to_bytes();
+        // The ids of one source differ only in their time and in their last four bytes.
+        let tag = u32::from_be_bytes([a, b, c, d]) ^ u32::from_be_bytes([n0, n1, n2, n3]);
+        if tag == 0 { 1 } else { tag }
+    }
+
     /// When the id was assigned.
     pub fn created_at(self) -> Timestamp {
         // The first six bytes are the milliseconds.

@@ -20,6 +20,7 @@ mod backoff;
 pub mod bundle;
 mod clock;
 pub mod codec;
+mod entry_id;
 pub mod escape;
 mod event_time;
 mod id;
@@ -51,6 +52,7 @@ pub use adaptive_limit::{AdaptiveLimit, LimitGrowth};
 pub use backoff::{Backoff, InvalidBackoff};
 pub use bytes::Bytes;
 pub use clock::{Clock, ClockJumps, ManualClock, SystemClock, Timestamp, process_task};
+pub use entry_id::{EntryId, InvalidEntryId};
 pub use event_time::{EventTime, InvalidEventTime, decimal_to_nanos};
 pub use id::{
     BindingKey, InvalidMessageId, InvalidName, MessageId, MessageIds, Name, QueueId, Seq,

@@ -7,9 +7,6 @@ use crate::{BindingKey, BoxFuture, ReadLimit, Seq, StoreError, StoredEntry};
 
 /// The replicas that share their store with this one.
 pub trait Replicas: Send + Sync + fmt::Debug {
-    /// The name of this replica: `bridge.instance_id`.
-    fn instance(&self) -> &str;
-
     /// Publishes this replica's status, the JSON text `shown`, and returns the statuses of the
     /// other replicas.
     fn exchange_state<'a>(
@@ -18,11 +15,17 @@ pub trait Replicas: Send + Sync + fmt::Debug {
     ) -> BoxFuture<'a, Result<Vec<PeerReplica>, StoreError>>;
 }
 
-/// The messages in a shared store that the [`Store`](crate::Store) of this process does not read,
-/// because they wait at other replicas. Only searches read them.
+/// Reads the messages of all replicas from the store that they share. Only a replica's own
+/// [`Store`](crate::Store) can change its messages.
 pub trait PeerQueues: Send + Sync + fmt::Debug {
-    /// The next entries of all bindings whose number is `from` or higher.
+    /// The next entries that wait at other replicas, and whose number is `from` or higher.
     fn read(&self, from: Seq, limit: ReadLimit) -> BoxFuture<'_, Result<PeerPage, StoreError>>;
+
+    /// Like [`Self::read`], with the entries that wait at this replica. So each replica gets the same pages.
+    fn read_all(&self, from: Seq, limit: ReadLimit) -> BoxFuture<'_, Result<PeerPage, StoreError>>;
+
+    /// The keys of the queues that have dead letters now.
+    fn with_dead_letters(&self) -> BoxFuture<'_, Result<Vec<BindingKey>, StoreError>>;
 }
 
 /// A part of the [`PeerQueues`].

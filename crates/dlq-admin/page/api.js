@@ -100,14 +100,14 @@ export const lines = /** @type {StreamingCall} */ (readLines);
  * @param {string} path
  * @param {CallOptions} options
  * @param {AbortSignal} signal
- * @param {() => void} opened
+ * @param {(replica: string | null) => void} opened
  * @param {(records: unknown[]) => void} each
  */
 async function readLines(path, options, signal, opened, each) {
 	try {
 		const response = await fetch(urlOf(path, options), { ...OPTIONS, signal });
 		if (!response.ok) decode(response, await response.text(), false);
-		opened();
+		opened(response.headers.get('Bridge-Replica'));
 		if (!response.body) return;
 		const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
 		let rest = '';

@@ -2,7 +2,7 @@
 
 import { Problem, get, post, remove, whenChanged, whenEnded } from './api.js';
 import { announce, field, find, h, pill, say, submitted } from './dom.js';
-import { duration, number, setClock, visible } from './format.js';
+import { atReplica, duration, number, setClock, visible } from './format.js';
 import { inject } from './inject.js';
 import { jobs } from './jobs.js';
 import { letter } from './letter.js';
@@ -128,6 +128,8 @@ function head(bridge) {
 	const count = at('nav-dead');
 	say(count, number(bridge.dead_letters));
 	count.hidden = bridge.dead_letters === 0;
+	say(at('scope'), `Everything here is only${atReplica(bridge)}. Each other replica has its own messages.`);
+	at('scope').hidden = !bridge.only_replica;
 	const role = bridge.role;
 	if (role && at('bridge-role').textContent !== role) {
 		at('bridge-role').replaceChildren(pill(role === 'active' ? 'good' : 'calm', role));

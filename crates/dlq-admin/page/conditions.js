@@ -202,8 +202,6 @@ function update(element, condition, select) {
 		advice.replaceChildren(...parts.map((part, place) => (place % 2 === 1 ? h('code', {}, part) : part)));
 	say(at('.runbook'), `· runbook ${runbook}`);
 	bindingsOf.set(element, bindings);
-	// Messages that wait at another replica are purged there.
-	element.querySelector('.unbound')?.toggleAttribute('hidden', Boolean(condition.replica));
 	const affects = at('.affects');
 	affects.hidden = routes.length === 0;
 	say(affects, many(routes.length, 'route'));

@@ -1,8 +1,8 @@
 // The latest events of the log. They are loaded only while they are unfolded.
 
 import { changed, get } from './api.js';
-import { h, keyed, mark, say } from './dom.js';
-import { local, visible } from './format.js';
+import { find, h, keyed, mark, say } from './dom.js';
+import { atReplica, local, visible } from './format.js';
 import { groups } from './model.js';
 
 /** @type {Record<string, string>} */
@@ -63,7 +63,9 @@ export function events() {
 
 	async function refresh() {
 		if (!root.open) return;
-		items = [...groups((await get('/api/v1/events')).items, (event) => `${event.at} ${event.event} ${event.text}`)];
+		const answer = await get('/api/v1/events');
+		say(find(root, 'h2'), `Recent events${atReplica(answer)}`);
+		items = [...groups(answer.items, (event) => `${event.at} ${event.event} ${event.text}`)];
 		display();
 	}
 	return { root, refresh };

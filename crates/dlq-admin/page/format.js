@@ -165,3 +165,9 @@ export function hex(data) {
 export function fromBase64(text) {
 	return Uint8Array.from(atob(text), (char) => char.charCodeAt(0));
 }
+
+/**
+ * Words that name the replica, if an answer covers only one.
+ * @param {{ only_replica?: string | null }} answer
+ */
+export const atReplica = ({ only_replica: name }) => (name ? ` at replica ${visible(name)}` : '');

@@ -32,6 +32,7 @@ export function outcomes(job) {
 
 export function jobs() {
 	const said = h('p', { class: 'notice bad', role: 'alert', hidden: true });
+	const missing = h('p', { class: 'notice', hidden: true });
 	const list = h('div', { class: 'loading', 'aria-busy': 'true' }, 'Asking the bridge …');
 	const root = h(
 		'section',
@@ -43,6 +44,7 @@ export function jobs() {
 			'A job resends messages of the archive, or redrives or deletes many dead letters. It continues when you close this page. Only a resend continues after a restart of the bridge.',
 		),
 		said,
+		missing,
 		list,
 	);
 
@@ -60,7 +62,9 @@ export function jobs() {
 	};
 
 	async function refresh() {
-		const { items } = await get('/api/v1/jobs');
+		const { items, gaps = [] } = await get('/api/v1/jobs');
+		say(missing, visible(gaps.join('; ')));
+		missing.hidden = gaps.length === 0;
 		list.removeAttribute('aria-busy');
 		list.className = '';
 		if (items.length === 0) {

@@ -260,7 +260,6 @@ export function messages(hash) {
 				'Binding',
 				'',
 				message.binding ? `${message.route}/${message.binding}` : h('span', { class: 'nothing' }, 'none'),
-				message.replica && h('span', { class: 'sub' }, `at replica ${visible(message.replica)}`),
 			),
 			cell(
 				'Received',

@@ -6,6 +6,7 @@ import { conditions } from './conditions.js';
 import { h } from './dom.js';
 import { events } from './events.js';
 import { flow } from './flow.js';
+import { atReplica } from './format.js';
 import { join } from './model.js';
 import { replicas } from './replicas.js';
 import { routes } from './routes.js';
@@ -81,13 +82,11 @@ export function overview(hash) {
 		}
 		const [{ items: members }, allRoutes, allBindings, allSessions] = known.lists;
 		const model = join(reported, allRoutes.items, allBindings.items, allSessions.items);
-		for (const part of [picture, list, links]) part.show(model);
+		for (const part of [picture, list]) part.show(model);
+		links.show(model, atReplica(allSessions));
 		raised.show(bridge);
 		others.show(members);
-		sums.show(
-			model.bindings,
-			members.filter((member) => !member.is_self),
-		);
+		sums.show(model.bindings);
 		rest.hidden = false;
 		await Promise.all([sums.refresh(), happened.refresh()]);
 	}

@@ -293,10 +293,11 @@ function makeBinding(binding, said) {
 		click: async () => {
 			const verb = button.dataset.verb === 'pause' ? 'pause' : 'resume';
 			try {
-				await post(`/api/v1/bindings/{route}/{binding}/${verb}`, {
+				const { unconfirmed } = await post(`/api/v1/bindings/{route}/{binding}/${verb}`, {
 					path: { route: binding.route, binding: binding.binding },
 				});
-				said.hidden = true;
+				if (unconfirmed) say(said, `${name}: not confirmed by replica ${visible(unconfirmed.join(', '))}`);
+				said.hidden = !unconfirmed;
 				announce(
 					verb === 'pause' ? `${name} is paused: its messages wait in the queue.` : `${name} sends messages again.`,
 				);

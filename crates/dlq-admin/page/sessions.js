@@ -2,7 +2,7 @@
 
 import { Problem, changed, post } from './api.js';
 import { find, h, keyed, say, showPill, table } from './dom.js';
-import { number, visible } from './format.js';
+import { atReplica, number, visible } from './format.js';
 import { isTrouble, kindOf, sessionWords, worstFirst } from './model.js';
 
 /** The number of sessions that are shown at first, and that a click adds. */
@@ -27,8 +27,8 @@ export function reconnectButton(session) {
 			click: async () => {
 				clearTimeout(timer);
 				try {
-					const { summary } = await post('/api/v1/sessions/{session}/reconnect', { path: { session } });
-					say(said, summary);
+					const answer = await post('/api/v1/sessions/{session}/reconnect', { path: { session } });
+					say(said, answer.summary + atReplica(answer));
 					timer = setTimeout(() => say(said, ''), SAID);
 					changed();
 				} catch (error) {
@@ -66,9 +66,13 @@ export function sessions() {
 	/** @type {Model} */
 	let model;
 
-	/** @param {Model} latest */
-	function show(latest) {
+	/**
+	 * @param {Model} latest
+	 * @param {string} [where] Words that name the replica.
+	 */
+	function show(latest, where) {
 		model = latest;
+		if (where) say(find(root, 'h2'), `Sessions${where}`);
 		const focused = document.activeElement?.closest('tr')?.dataset.key;
 		const shown = worstFirst(model.sessions).filter((session, place) => place < limit || keyOf(session) === focused);
 		const left = model.sessions.length - shown.length;

@@ -2,7 +2,7 @@
 
 import { Problem, get, lines, query } from './api.js';
 import { field, h, pill, say, submitted, table } from './dom.js';
-import { bytes, clock, many, number, visible, words } from './format.js';
+import { atReplica, bytes, clock, many, number, visible, words } from './format.js';
 
 /** The number of rows that are kept. */
 const KEPT = 200;
@@ -76,7 +76,7 @@ export function tail(hash) {
 				'/api/v1/tap',
 				{ query: { route: wanted.route, topic, contains, payload: payloads.checked || undefined } },
 				own.signal,
-				() => say(state, 'Listening'),
+				(replica) => say(state, `Listening${atReplica({ only_replica: replica })}`),
 				add,
 			);
 		} catch (error) {

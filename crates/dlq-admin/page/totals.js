@@ -2,8 +2,8 @@
 
 import { get } from './api.js';
 import { find, h, say, svg } from './dom.js';
-import { bytes, clock, duration, number, rate, secondsSince, zone } from './format.js';
-import { sums, total } from './model.js';
+import { atReplica, bytes, clock, duration, number, rate, secondsSince, zone } from './format.js';
+import { sums } from './model.js';
 
 /** How often the bridge has a new point, in milliseconds. */
 const PACE = 30_000;
@@ -53,40 +53,27 @@ export function totals() {
 	);
 	const note = h('p', {});
 	const root = h('div', { class: 'card totals' }, h('dl', {}, tiles), note);
-	const notes = { replicas: '', curves: '' };
-	const sayNote = () => say(note, `${notes.replicas} ${notes.curves}`.trim());
 	let asked = 0;
 
-	/**
-	 * The numbers count the bindings of the other replicas too.
-	 * @param {BindingView[]} bindings
-	 * @param {ReplicaView[]} replicas
-	 */
-	function show(bindings, replicas) {
-		const all = [bindings, ...replicas.map((replica) => replica.bindings)].map(sums);
-		/** @param {keyof Sums} name */
-		const sum = (name) => total(all, (one) => one[name]);
-		TILES.forEach(([, name, , text], place) =>
-			say(find(tiles[place], 'b'), all[0][name] === undefined ? '–' : text(sum(name))),
-		);
-		say(
-			find(tiles[2], 'span'),
-			[sum('queued') > 0 && bytes(sum('bytes')), sum('deferred') > 0 && `+ ${number(sum('deferred'))} deferred`]
-				.filter(Boolean)
-				.join(' '),
-		);
-		notes.replicas = replicas.length > 0 ? 'Numbers: all replicas. Flow and curves: this one.' : '';
-		sayNote();
+	/** @param {BindingView[]} bindings */
+	function show(bindings) {
+		const all = sums(bindings);
+		TILES.forEach(([, name, , text], place) => {
+			const value = all[name];
+			say(find(tiles[place], 'b'), value === undefined ? '–' : text(value));
+		});
+		const more = [all.queued > 0 && bytes(all.bytes), all.deferred > 0 && `+ ${number(all.deferred)} deferred`];
+		say(find(tiles[2], 'span'), more.filter(Boolean).join(' '));
 	}
 
 	async function refresh() {
 		if (Date.now() - asked < PACE) return;
-		const { points } = await get('/api/v1/history');
+		const history = await get('/api/v1/history');
+		const { points } = history;
 		asked = Date.now();
 		root.classList.toggle('has-curves', points.length > 1);
 		if (points.length < 2) return;
-		notes.curves = `Curves: the last ${duration(secondsSince(points[0].at))}, times in ${zone()}`;
-		sayNote();
+		say(note, `Curves${atReplica(history)}: the last ${duration(secondsSince(points[0].at))}, times in ${zone()}`);
 		tiles.forEach((tile, place) => draw(find(tile, '.graph'), points, TILES[place]));
 	}
 	return { root, show, refresh };

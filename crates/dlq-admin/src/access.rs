@@ -1,40 +1,19 @@
-//! Gives each call its least role, and keeps the content of messages from viewers.
+//! Checks the role of a client, and keeps the content of messages from viewers.
 
-use std::sync::Arc;
-
-use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::extract::{Request, State};
 use axum::http::header;
-use axum::middleware::{Next, from_fn_with_state};
+use axum::middleware::Next;
 use axum::response::Response;
-use axum::routing::MethodRouter;
 use serde_json::Value;
 
-use crate::app::AppState;
 use crate::auth::{AccessRole, Principal};
 use crate::problem::Problem;
 use crate::request::is_media;
 
 const HIDDEN: &str = "(the text needs the role reader)";
 
-/// A router that takes no call without its least role.
-#[derive(Default)]
-pub(crate) struct RoleRouter(pub(crate) Router<Arc<AppState>>);
-
-impl RoleRouter {
-    pub(crate) fn route(
-        self,
-        path: &str,
-        least: AccessRole,
-        call: MethodRouter<Arc<AppState>>,
-    ) -> Self {
-        let call = call.route_layer(from_fn_with_state(least, authorize));
-        Self(self.0.route(path, call))
-    }
-}
-
-async fn authorize(
+pub(crate) async fn authorize(
     State(least): State<AccessRole>,
     who: Principal,
     request: Request,

@@ -146,6 +146,7 @@ impl Admin {
                 _ = serving => {}
                 () = watching => {}
                 () = replicas::synchronize(&app) => {}
+                () = app.answer_calls(guard::for_replicas(api::for_replicas(), &app)) => {}
             }
             if timeout(CHANGES_TIMEOUT, app.end()).await.is_err() {
                 let changes = app.changes.len();

@@ -12,8 +12,10 @@ pub(crate) mod messages;
 pub(crate) mod queues;
 pub(crate) mod replicas;
 pub(crate) mod resend;
+pub(crate) mod scope;
 mod selection;
 pub(crate) mod state;
+mod table;
 pub(crate) mod tap;
 
 use std::sync::Arc;
@@ -22,107 +24,176 @@ use axum::Router;
 use axum::routing::{get, post};
 
 use self::dead_letters::{change, export, import};
-use crate::access::RoleRouter;
+use self::scope::Scope::{Bridge, Forwarded, Process};
+use self::table::CallTable;
 use crate::app::AppState;
 use crate::auth::AccessRole::{Admin, Operator, Reader, Viewer};
 
 /// The path of the login.
 pub(crate) const SESSION: &str = "/api/v1/session";
 
-/// Every path with its least role and its methods. A test checks that the description of the API has
-/// the same paths.
+/// All calls, for clients.
 pub(crate) fn routes() -> Router<Arc<AppState>> {
+    calls().into_router().route(SESSION, post(login::open))
+}
+
+/// The calls that other replicas can make through the mailbox.
+pub(crate) fn for_replicas() -> Router<Arc<AppState>> {
+    calls()
+        .forwarded()
+        .route(
+            replicas::REFRESH,
+            (Viewer, Process),
+            post(replicas::refresh),
+        )
+        .route(
+            delete::parts::PATH,
+            (Admin, Process),
+            post(delete::parts::start),
+        )
+        .into_router()
+}
+
+/// Every path with its least role, its scope and its methods. A test checks that the description of the
+/// API has the same paths.
+pub(crate) fn calls() -> CallTable {
     offline()
-        .route(SESSION, Viewer, get(login::show).delete(login::close))
-        .route("/api/v1/bridge", Viewer, get(state::bridge))
-        .route("/api/v1/conditions", Viewer, get(state::conditions))
-        .route("/api/v1/config/reload", Admin, post(configuration::reload))
-        .route("/api/v1/config/plan", Admin, post(configuration::plan))
-        .route("/api/v1/sessions", Viewer, get(state::sessions))
-        .route("/api/v1/routes", Viewer, get(state::routes))
-        .route("/api/v1/bindings", Viewer, get(state::bindings))
-        .route("/api/v1/replicas", Viewer, get(replicas::list))
-        .route("/api/v1/leave", Admin, post(replicas::leave))
-        .route("/api/v1/history", Viewer, get(events::history))
-        .route("/api/v1/events", Viewer, get(events::events))
-        .route("/api/v1/messages/{entry}", Reader, get(messages::show))
+        .route(
+            SESSION,
+            (Viewer, Bridge),
+            get(login::show).delete(login::close),
+        )
+        .route("/api/v1/bridge", (Viewer, Bridge), get(state::bridge))
+        .route(
+            "/api/v1/conditions",
+            (Viewer, Bridge),
+            get(state::conditions),
+        )
+        .route(
+            "/api/v1/config/reload",
+            (Admin, Process),
+            post(configuration::reload),
+        )
+        .route(
+            "/api/v1/config/plan",
+            (Admin, Process),
+            post(configuration::plan),
+        )
+        .route("/api/v1/sessions", (Viewer, Process), get(state::sessions))
+        .route("/api/v1/routes", (Viewer, Process), get(state::routes))
+        .route("/api/v1/bindings", (Viewer, Bridge), get(state::bindings))
+        .route("/api/v1/replicas", (Viewer, Bridge), get(replicas::list))
+        .route("/api/v1/leave", (Admin, Process), post(replicas::leave))
+        .route("/api/v1/history", (Viewer, Process), get(events::history))
+        .route("/api/v1/events", (Viewer, Process), get(events::events))
+        .route(
+            "/api/v1/messages/{entry}",
+            (Reader, Bridge),
+            get(messages::show),
+        )
         .route(
             "/api/v1/messages/{entry}/try",
-            Operator,
+            (Operator, Forwarded),
             post(messages::try_now),
         )
         .route(
             "/api/v1/messages/{entry}/give-up",
-            Operator,
+            (Operator, Forwarded),
             post(messages::give_up),
         )
-        .route("/api/v1/tap", Viewer, get(tap::tap))
+        .route("/api/v1/tap", (Viewer, Process), get(tap::tap))
         .route(
             "/api/v1/routes/{route}/inject",
-            Admin,
+            (Admin, Forwarded),
             post(delivery::inject),
         )
         .route(
             "/api/v1/routes/{route}/resync",
-            Operator,
+            (Operator, Forwarded),
             post(delivery::resync),
         )
         .route(
             "/api/v1/sessions/{session}/reconnect",
-            Operator,
+            (Operator, Process),
             post(delivery::reconnect),
         )
         .route(
             "/api/v1/bindings/{route}/{binding}/pause",
-            Operator,
+            (Operator, Bridge),
             post(delivery::pause),
         )
         .route(
             "/api/v1/bindings/{route}/{binding}/resume",
-            Operator,
+            (Operator, Bridge),
             post(delivery::resume),
         )
         .route(
             "/api/v1/bindings/{route}/{binding}/resend",
-            Operator,
+            (Operator, Forwarded),
             post(resend::resend),
         )
-        .0
-        .route(SESSION, post(login::open))
 }
 
 /// The calls that also work without a running bridge.
-pub(crate) fn offline() -> RoleRouter {
-    RoleRouter::default()
-        .route("/api/v1/messages", Viewer, get(messages::list))
-        .route("/api/v1/messages/delete", Admin, post(delete::delete))
-        .route("/api/v1/dead-letters", Viewer, get(dead_letters::list))
+pub(crate) fn offline() -> CallTable {
+    CallTable::default()
+        .route("/api/v1/messages", (Viewer, Bridge), get(messages::list))
+        .route(
+            "/api/v1/messages/delete",
+            (Admin, Bridge),
+            post(delete::delete),
+        )
+        .route(
+            "/api/v1/dead-letters",
+            (Viewer, Bridge),
+            get(dead_letters::list),
+        )
         .route(
             "/api/v1/dead-letters/total",
-            Viewer,
+            (Viewer, Bridge),
             get(dead_letters::total),
         )
         .route(
             "/api/v1/dead-letters/groups",
-            Viewer,
+            (Viewer, Bridge),
             get(dead_letters::groups),
         )
-        .route("/api/v1/dead-letters/{id}", Reader, get(dead_letters::show))
-        .route("/api/v1/dead-letters/export", Reader, get(export::export))
-        .route("/api/v1/dead-letters/import", Admin, post(import::import))
+        .route(
+            "/api/v1/dead-letters/{id}",
+            (Reader, Bridge),
+            get(dead_letters::show),
+        )
+        .route(
+            "/api/v1/dead-letters/export",
+            (Reader, Bridge),
+            get(export::export),
+        )
+        .route(
+            "/api/v1/dead-letters/import",
+            (Admin, Bridge),
+            post(import::import),
+        )
         .route(
             "/api/v1/dead-letters/redrive",
-            Operator,
+            (Operator, Bridge),
             post(change::redrive),
         )
-        .route("/api/v1/dead-letters/delete", Admin, post(change::delete))
+        .route(
+            "/api/v1/dead-letters/delete",
+            (Admin, Bridge),
+            post(change::delete),
+        )
         .route(
             "/api/v1/queues/{route}/{binding}/reassign",
-            Admin,
+            (Admin, Forwarded),
             post(queues::reassign),
         )
-        .route("/api/v1/actions", Viewer, get(actions::list))
-        .route("/api/v1/jobs", Viewer, get(jobs::list))
-        .route("/api/v1/jobs/{id}", Viewer, get(jobs::show))
-        .route("/api/v1/jobs/{id}/cancel", Operator, post(jobs::cancel))
+        .route("/api/v1/actions", (Viewer, Bridge), get(actions::list))
+        .route("/api/v1/jobs", (Viewer, Forwarded), get(jobs::list))
+        .route("/api/v1/jobs/{id}", (Viewer, Forwarded), get(jobs::show))
+        .route(
+            "/api/v1/jobs/{id}/cancel",
+            (Operator, Forwarded),
+            post(jobs::cancel),
+        )
 }

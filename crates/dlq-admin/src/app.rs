@@ -1,5 +1,6 @@
 //! The state that all calls of the admin API share.
 
+use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::io;
 use std::sync::Arc;
@@ -17,12 +18,15 @@ use crate::audit::{AuditRecord, Auditor};
 use crate::auth::{Auth, Principal};
 use crate::bridge::ManagedBridge;
 use crate::history::History;
+use crate::mailbox::{CallState, ForwardedRequest, ForwardedResponse, Mailbox};
 use crate::problem::{Problem, ProblemKind};
 use crate::rates::RateWindow;
-use crate::types::{ConditionView, ReplicaView};
+use crate::types::{AlarmView, ConditionView, RemovedBinding, ReplicaRole, ReplicaView};
 
 /// How often the counters, and the files of tokens and certificates, are read again.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_secs(2);
+/// How often a bridge that starts is asked whether its stores are open.
+const OPENING_INTERVAL: Duration = Duration::from_millis(50);
 
 /// What every call can use.
 pub(crate) struct AppState {
@@ -36,6 +40,8 @@ pub(crate) struct AppState {
     rates: Mutex<RateWindow>,
     history: Mutex<History>,
     pub(crate) others: Mutex<OtherReplicas>,
+    /// Reaches the other replicas; `None` without a shared queue.
+    pub(crate) mailbox: Option<Arc<Mailbox>>,
     /// Taken for an exchange with the other replicas, so that an older state cannot replace a newer one.
     pub(crate) exchange_turn: Semaphore,
     /// Taken during a call of `leave`. Meanwhile, the other replicas do not count on this one.
@@ -53,7 +59,14 @@ impl AppState {
         auth: Arc<Auth>,
         clock: Arc<dyn Clock>,
     ) -> Self {
+        let mailbox = bridge
+            .shared_state()
+            .map(|store| Arc::new(Mailbox::new(store, auth.clone())));
+        if mailbox.is_some() {
+            auth.share_sessions(&bridge.described().bridge);
+        }
         Self {
+            mailbox,
             auditor: Auditor::new(control.trail(), clock.clone()),
             reading_actions: Arc::default(),
             bridge,
@@ -68,6 +81,55 @@ impl AppState {
             changes: TaskTracker::new(),
             has_configuration: true,
         }
+    }
+
+    /// Waits until the bridge has reached its stores for the first time.
+    pub(crate) async fn until_stores_are_open(&self) {
+        while !self.bridge.has_opened_stores() {
+            tokio::time::sleep(OPENING_INTERVAL).await;
+        }
+    }
+
+    /// A request of `who` for another replica, without a body.
+    pub(crate) fn forwarded(&self, who: &Principal, method: &str, uri: &str) -> ForwardedRequest {
+        let described = self.bridge.described();
+        ForwardedRequest {
+            client: who.forwarded_by(described.replica.as_deref().unwrap_or_default()),
+            method: method.to_owned(),
+            uri: uri.to_owned(),
+            body: String::new(),
+        }
+    }
+
+    /// See [`Mailbox::ask`]. Without a shared queue, nobody is asked.
+    pub(crate) async fn ask(
+        &self,
+        to: &[ReplicaView],
+        request: &ForwardedRequest,
+        is_enough: fn(&ForwardedResponse) -> bool,
+    ) -> Vec<CallState> {
+        let Some(mailbox) = &self.mailbox else {
+            return Vec::new();
+        };
+        let is_running = |process_id: &str| self.others.lock().is_running(process_id);
+        mailbox.ask((to, &is_running), request, is_enough).await
+    }
+
+    /// Answers the calls of other replicas with `routes`. Never returns.
+    pub(crate) async fn answer_calls(&self, routes: axum::Router) {
+        let Some(mailbox) = &self.mailbox else {
+            return std::future::pending().await;
+        };
+        // No other replica knows this process earlier.
+        self.until_stores_are_open().await;
+        mailbox
+            .answer_calls(routes, || self.others.lock().views.is_empty())
+            .await;
+    }
+
+    /// Whether the replicas keep their waiting messages in one database.
+    pub(crate) const fn has_shared_queue(&self) -> bool {
+        self.mailbox.is_some()
     }
 
     /// `who` requests this. `action` is a verb, and `what` is for example a filter or a binding.
@@ -139,6 +201,24 @@ pub(crate) struct OtherReplicas {
     pub(crate) conditions: Vec<ConditionView>,
     /// The latest report of each replica that is not silent.
     pub(crate) reports: Vec<MemberReport>,
+    /// The newest raised alarms of each replica that is not silent.
+    pub(crate) alarms: Vec<AlarmView>,
+    /// How many alarms are raised at these replicas.
+    pub(crate) alarms_raised: usize,
+    pub(crate) removed_bindings: Vec<RemovedBinding>,
+    /// Why messages are delayed, by the name of the replica and then of the binding.
+    pub(crate) obstacles: BTreeMap<String, BTreeMap<String, String>>,
+}
+
+impl OtherReplicas {
+    /// Whether the process with this id has reported lately.
+    pub(crate) fn is_running(&self, process_id: &str) -> bool {
+        let mut running = self
+            .views
+            .iter()
+            .filter(|it| it.role != Some(ReplicaRole::Silent));
+        running.any(|replica| replica.process_id.as_deref() == Some(process_id))
+    }
 }
 
 /// What another replica has last said about its place in the `$share` group.

@@ -10,7 +10,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Clock, MessageId};
+use bridge_core::{Clock, EntryId, MessageId};
 use bridge_trail::{ActionEnd, ActionEntries, Actor, OperatorAction, Trail};
 use tokio::time::timeout;
 use tracing::{error, info};
@@ -150,15 +150,20 @@ impl AuditRecord {
 
     fn add_entries(&mut self, outcome: &str, ids: &[String]) {
         let (at, groups) = (self.auditor.clock.wall(), &mut self.part.entries);
-        for (binding, number) in ids.iter().filter_map(|id| ActionEntries::split(id)) {
+        for id in ids.iter().filter_map(|id| id.parse::<EntryId>().ok()) {
+            let (binding, number) = (ActionEntries::binding_of(&id), id.seq.get());
             let mut recent = groups.iter_mut().rev().take_while(|group| group.at == at);
             match recent.find(|group| group.outcome == outcome && group.binding == binding) {
-                Some(group) => group.numbers.push(number),
+                Some(group) => {
+                    group.numbers.push(number);
+                    group.tags.push(id.tag);
+                }
                 None => groups.push(ActionEntries {
                     at,
                     outcome: outcome.to_owned(),
-                    binding: binding.to_owned(),
+                    binding,
                     numbers: vec![number],
+                    tags: vec![id.tag],
                 }),
             }
         }

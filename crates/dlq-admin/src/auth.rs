@@ -11,17 +11,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, header};
-use bridge_core::Clock;
+use bridge_core::{Clock, Name, Timestamp};
 use bridge_net::http::Throttle;
 use bridge_net::keys::{Reload, Reloading};
 use bridge_trail::Actor;
 use parking_lot::Mutex;
 use rustix::process::geteuid;
+use serde::{Deserialize, Serialize};
 use tracing::{error, info};
 
-use self::sessions::{PageSessionId, PageSessions};
+pub(crate) use self::sessions::Logouts;
+use self::sessions::{CookieKey, PageSession};
 use crate::error::FileError;
 use crate::listener::Peer;
+
+/// Follows the name of a client whose call has come through the database.
+pub(crate) const PASSED_ON: &str = " (passed on)";
 
 pub use self::role::AccessRole;
 pub use self::token::{NamedToken, Token, TokenOrigin};
@@ -37,11 +42,23 @@ pub(crate) struct Principal {
     pub(crate) name: String,
     /// What the client may do.
     pub(crate) role: AccessRole,
-    /// The fingerprint of the token, and the number of the page session if there is one.
+    /// The fingerprint of the token, and the name of the page session if there is one.
     pub(crate) via: String,
     /// Where the request came from.
     peer: Peer,
     access: ClientAccess,
+    /// Whether another replica has checked the login, and has passed the request on.
+    pub(crate) is_forwarded: bool,
+}
+
+/// A client as one replica describes it to another.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct ForwardedClient {
+    name: String,
+    role: AccessRole,
+    via: String,
+    /// The address of a client with a token.
+    address: Option<IpAddr>,
 }
 
 /// How a client has reached the API.
@@ -89,6 +106,17 @@ impl Principal {
             via: format!("uid {uid}"),
             peer,
             access,
+            is_forwarded: false,
+        }
+    }
+
+    /// The client of a request that `replica` passes on.
+    pub(crate) fn forwarded_by(&self, replica: &str) -> ForwardedClient {
+        ForwardedClient {
+            name: self.name.clone(),
+            role: self.role,
+            via: format!("{}, at replica {replica}", self.via),
+            address: (self.access == ClientAccess::Token).then(|| self.peer.address.ip()),
         }
     }
 
@@ -123,6 +151,26 @@ impl Principal {
     }
 }
 
+impl From<ForwardedClient> for Principal {
+    fn from(client: ForwardedClient) -> Self {
+        let address = client.address.unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST));
+        Self {
+            // The database vouches for this client, and no token does. Every record shows that.
+            name: format!("{}{PASSED_ON}", client.name),
+            role: client.role,
+            via: client.via,
+            peer: Peer {
+                address: SocketAddr::new(address, 0),
+                encrypted: true,
+            },
+            access: client
+                .address
+                .map_or(ClientAccess::Socket, |_| ClientAccess::Token),
+            is_forwarded: true,
+        }
+    }
+}
+
 impl fmt::Display for Principal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} ({})", self.name, self.via)
@@ -136,7 +184,7 @@ pub(crate) enum AuthError {
     Anonymous,
     /// Its token is wrong.
     WrongToken,
-    /// Its page session is unknown, or has ended.
+    /// Its cookie is not valid, or its page session has ended.
     NoLogin,
     /// Its role does not allow the request.
     RoleNeeded {
@@ -162,14 +210,37 @@ pub(crate) struct Auth {
     credentials: Mutex<Vec<Arc<TokenEntry>>>,
     clock: Arc<dyn Clock>,
     throttle: Throttle,
+    /// A cookie is valid only where this text is the same: in one process, or at all replicas of a bridge.
+    realm: Mutex<String>,
+    logouts: Mutex<Logouts>,
+    /// The start of this process, until it has read the logouts of the other replicas. Older page sessions
+    /// may have logged out.
+    logouts_unknown_before: Mutex<Option<Timestamp>>,
 }
 
-/// A token, and the page sessions that were opened with it.
+/// A token of the configuration, with its present text.
 #[derive(Debug)]
 struct TokenEntry {
     settings: NamedToken,
     token: Reloading<Token, FileError>,
-    sessions: Mutex<PageSessions>,
+}
+
+/// An open page session, with the token that has opened it.
+struct PageLogin {
+    credential: Arc<TokenEntry>,
+    token: Arc<Token>,
+    session: PageSession,
+}
+
+impl PageLogin {
+    fn who(&self, peer: Peer) -> Principal {
+        let via = format!(
+            "{} of token {}",
+            self.session.name(),
+            self.token.fingerprint()
+        );
+        self.credential.who(via, peer)
+    }
 }
 
 impl TokenEntry {
@@ -177,7 +248,6 @@ impl TokenEntry {
         Ok(Arc::new(Self {
             settings: settings.clone(),
             token: settings.origin.open()?,
-            sessions: Mutex::default(),
         }))
     }
 
@@ -188,6 +258,7 @@ impl TokenEntry {
             via,
             peer,
             access: ClientAccess::Token,
+            is_forwarded: false,
         }
     }
 }
@@ -207,7 +278,24 @@ impl Auth {
             credentials: Mutex::default(),
             clock,
             throttle: Throttle::default(),
+            realm: Mutex::new(format!("process {:032x}", rand::random::<u128>())),
+            logouts: Mutex::default(),
+            logouts_unknown_before: Mutex::default(),
         }
+    }
+
+    /// Accepts the page sessions of all replicas of `bridge`. The caller has to exchange the logouts with them.
+    pub(crate) fn share_sessions(&self, bridge: &Name) {
+        *self.realm.lock() = format!("bridge {bridge}");
+        *self.logouts_unknown_before.lock() = Some(self.clock.wall());
+    }
+
+    /// Learns the logouts in `shared`, and adds those of this replica to it.
+    pub(crate) fn exchange_logouts(&self, shared: &mut Logouts) {
+        let mut own = self.logouts.lock();
+        own.merge(shared, self.clock.wall());
+        shared.clone_from(&own);
+        *self.logouts_unknown_before.lock() = None;
     }
 
     /// Returns the client of a request, if it may use the API.
@@ -221,19 +309,54 @@ impl Auth {
             let (credential, token) = self.check(bearer(value).unwrap_or_default(), peer).await?;
             return Ok(credential.who(format!("token {}", token.fingerprint()), peer));
         }
-        let Some(id) = cookie(headers, peer) else {
+        if cookie(headers, peer).is_none() {
             return Err(AuthError::Anonymous);
-        };
+        }
         check_origin(method, headers, peer)?;
-        let (now, id) = (self.clock.monotonic(), PageSessionId::of(id));
-        let who = self.credentials.lock().iter().find_map(|credential| {
-            let via = credential
-                .sessions
-                .lock()
-                .find(&id, &credential.token.current(), now)?;
-            Some(credential.who(via, peer))
-        });
-        who.ok_or(AuthError::NoLogin)
+        let login = self.login(headers, peer).ok_or(AuthError::NoLogin)?;
+        Ok(login.who(peer))
+    }
+
+    /// A newer cookie for the page session of these headers, if one is due. It keeps the session from ending
+    /// as an idle one.
+    pub(crate) fn renewed_cookie(&self, headers: &HeaderMap, peer: Peer) -> Option<HeaderValue> {
+        let login = self.login(headers, peer)?;
+        let session = login.session.renewed(self.clock.wall())?;
+        Some(self.cookie_of(&PageLogin { session, ..login }, peer))
+    }
+
+    /// The page session of these headers, if it is open.
+    fn login(&self, headers: &HeaderMap, peer: Peer) -> Option<PageLogin> {
+        let (cookie, credentials) = (cookie(headers, peer)?, self.credentials.lock().clone());
+        let login = credentials.into_iter().find_map(|credential| {
+            let token = credential.token.current();
+            let session = self.cookie_key(&credential, &token).verify(cookie)?;
+            Some(PageLogin {
+                credential,
+                token,
+                session,
+            })
+        })?;
+        let is_unknown = Some(login.session.opened()) < *self.logouts_unknown_before.lock();
+        let has_logged_out =
+            (self.logouts.lock()).contains(&login.token.fingerprint(), login.session);
+        (login.session.is_open(self.clock.wall()) && !has_logged_out && !is_unknown)
+            .then_some(login)
+    }
+
+    fn cookie_of(&self, login: &PageLogin, peer: Peer) -> HeaderValue {
+        let value = self
+            .cookie_key(&login.credential, &login.token)
+            .sign(login.session);
+        set_cookie(&value, peer, sessions::LIFETIME)
+    }
+
+    fn cookie_key(&self, credential: &TokenEntry, token: &Token) -> CookieKey {
+        let NamedToken { name, role, .. } = &credential.settings;
+        CookieKey {
+            key: token.signing_key(),
+            context: format!("{}\0{name}\0{role}", self.realm.lock()),
+        }
     }
 
     /// Whether the token of a client that was identified earlier is still valid, with the same role.
@@ -255,30 +378,30 @@ impl Auth {
     ) -> Result<NewSession, AuthError> {
         same_site(headers, peer)?;
         let (credential, token) = self.check(presented, peer).await?;
-        let secret = random_id();
-        let now = self.clock.monotonic();
-        let via = credential
-            .sessions
-            .lock()
-            .open(PageSessionId::of(&secret), token, now);
-        let cookie = set_cookie(&secret, peer, sessions::LIFETIME);
-        let who = credential.who(via, peer);
-        Ok(NewSession { cookie, who })
+        let session = PageSession::open(self.clock.wall(), rand::random());
+        let login = PageLogin {
+            credential,
+            token,
+            session,
+        };
+        Ok(NewSession {
+            cookie: self.cookie_of(&login, peer),
+            who: login.who(peer),
+        })
     }
 
     /// Ends the page session of these headers, if there is one. Returns the header that removes its
     /// cookie.
     pub(crate) fn log_out(&self, headers: &HeaderMap, peer: Peer) -> HeaderValue {
-        if let Some(id) = cookie(headers, peer) {
-            for credential in self.credentials.lock().iter() {
-                credential.sessions.lock().close(&PageSessionId::of(id));
-            }
+        if let Some(login) = self.login(headers, peer) {
+            let logout = Logouts::of(login.token.fingerprint(), login.session);
+            self.logouts.lock().merge(&logout, self.clock.wall());
         }
         set_cookie("", peer, Duration::ZERO)
     }
 
     /// Accepts only these tokens from now on. Page sessions end unless the name, the role and the
-    /// origin of their token are unchanged. This blocks, because it reads the files of new tokens.
+    /// text of their token are unchanged. This blocks, because it reads the files of new tokens.
     pub(crate) fn set_tokens(&self, tokens: &[NamedToken]) {
         let old = self.credentials.lock().clone();
         let credentials = tokens.iter().filter_map(|token| {
@@ -383,16 +506,6 @@ fn set_cookie(secret: &str, peer: Peer, lifetime: Duration) -> HeaderValue {
     let text =
         format!("{name}={secret}; Path=/; HttpOnly; SameSite=Strict; Max-Age={seconds}{secure}");
     HeaderValue::from_str(&text).unwrap_or_else(|_| HeaderValue::from_static(""))
-}
-
-fn random_id() -> String {
-    use std::fmt::Write as _;
-    let bytes: [u8; 32] = rand::random();
-    bytes.iter().fold(String::new(), |mut text, byte| {
-        // Writing into a String cannot fail.
-        let _ = write!(text, "{byte:02x}");
-        text
-    })
 }
 
 /// A browser sends the cookie with every request, even if another site has caused the request. So a

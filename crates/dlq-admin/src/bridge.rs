@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::future::ready;
 use std::sync::Arc;
 
-use bridge_core::{BindingKey, BoxFuture, Name, Replicas, Timestamp};
+use bridge_core::{BindingKey, BoxFuture, Name, Replicas, StateStore, Timestamp};
 use bridge_runtime::{BindingSpec, RouteSpec, RuntimeStatus};
 use prometheus::proto::MetricFamily;
 
@@ -40,6 +40,10 @@ pub trait ManagedBridge: Send + Sync + 'static {
     fn lease(&self) -> Option<LeaseStatus>;
     /// The replicas that share their store with this one.
     fn replicas(&self) -> Option<Arc<dyn Replicas>> {
+        None
+    }
+    /// The documents that these replicas share.
+    fn shared_state(&self) -> Option<Arc<dyn StateStore>> {
         None
     }
     /// The client ids with which this replica is, or was, a member of a `$share` group.
@@ -150,6 +154,10 @@ pub struct LeaseHolder {
 pub struct BridgeInfo {
     /// Its name.
     pub bridge: Name,
+    /// The name of this replica, if the configuration is one for several replicas.
+    pub replica: Option<String>,
+    /// Whether the replicas share their queue.
+    pub has_shared_queue: bool,
     /// The version of the program.
     pub version: &'static str,
     /// Its routes, in the order of the configuration.

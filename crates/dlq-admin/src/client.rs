@@ -23,10 +23,11 @@ use serde_json::{Value, json};
 use crate::types::{
     ActionPage, ActionQuery, BindingView, BridgeView, ConditionView, DeadLetterDetail,
     DeadLetterGroupList, DeadLetterPage, DeadLetterTotal, DeleteMessagesRequest, GiveUpResponse,
-    ImportResponse, InjectRequest, InjectResponse, JobView, LeaveView, List, MAX_PAGE_SIZE,
-    MessageDetail, MessagePage, MessageQuery, PauseResponse, ReassignRequest, ReassignResponse,
-    ReconnectResponse, RedriveRequest, RedriveResponse, ReloadPlan, ReloadResponse, ReplicaView,
-    ResendRequest, ResyncResponse, RouteView, SessionView, TryResponse,
+    ImportResponse, InjectRequest, InjectResponse, JobList, JobView, LeaveView, List,
+    MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery, PauseResponse, ReassignRequest,
+    ReassignResponse, ReconnectResponse, RedriveRequest, RedriveResponse, ReloadPlan,
+    ReloadResponse, ReplicaView, ResendRequest, ResyncResponse, RouteView, SessionView,
+    TryResponse,
 };
 
 /// The time that the store may need to write the changes of one call.
@@ -36,6 +37,9 @@ const WRITE_TIME: Duration = Duration::from_secs(15);
 
 /// In this header, a command tells the socket of a bridge who has started it with `sudo`.
 pub const SUDO_HEADER: &str = "bridge-sudo-user";
+/// In a response, this header names the one replica that the answer covers. In a request, it names the
+/// replica that has to answer: any other one does nothing, and answers with 421.
+pub const REPLICA_HEADER: &str = "bridge-replica";
 
 /// A request whose response is a `T` in JSON.
 #[derive(Debug, Clone)]
@@ -342,7 +346,7 @@ pub fn actions(query: &ActionQuery, limit: usize, cursor: Option<&str>) -> Call<
 }
 
 /// Lists the latest jobs.
-pub fn jobs() -> Call<List<JobView>> {
+pub fn jobs() -> Call<JobList> {
     Call::get("jobs")
 }
 

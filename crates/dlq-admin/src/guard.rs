@@ -57,6 +57,7 @@ pub(crate) fn with_login(routes: Router<Arc<AppState>>, app: &Arc<AppState>) -> 
     with_fallbacks(routes)
         .layer(from_fn_with_state(app.clone(), authenticate))
         .layer(from_fn(secure_response))
+        .layer(from_fn_with_state(app.clone(), add_state))
         .with_state(app.clone())
 }
 
@@ -69,6 +70,15 @@ pub(crate) fn without_login(
     with_fallbacks(routes)
         .layer(from_fn_with_state((app.clone(), who), as_client))
         .layer(from_fn(secure_response))
+        .layer(from_fn_with_state(app.clone(), add_state))
+        .with_state(app.clone())
+}
+
+/// Like [`with_login`], for requests that another replica has passed on with their client.
+pub(crate) fn for_replicas(routes: Router<Arc<AppState>>, app: &Arc<AppState>) -> Router {
+    with_fallbacks(routes)
+        .layer(from_fn(secure_response))
+        .layer(from_fn_with_state(app.clone(), add_state))
         .with_state(app.clone())
 }
 
@@ -132,6 +142,22 @@ async fn authenticate(
     if app.bridge.is_stopping() {
         return Problem::stopping().into_response();
     }
+    // The files of the page may be cached, so only answers of the API get a cookie.
+    let is_call = request.extensions().get::<Principal>().is_some();
+    let renewed = is_call.then(|| app.auth.renewed_cookie(request.headers(), peer));
+    let mut response = next.run(request).await;
+    if let Some(cookie) = renewed.flatten() {
+        response
+            .headers_mut()
+            .entry(header::SET_COOKIE)
+            .or_insert(cookie);
+    }
+    response
+}
+
+/// Gives the state to the layers of a call, which are made before the state exists.
+async fn add_state(State(app): State<Arc<AppState>>, mut request: Request, next: Next) -> Response {
+    request.extensions_mut().insert(app);
     next.run(request).await
 }
 

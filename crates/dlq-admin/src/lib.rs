@@ -11,7 +11,8 @@
 //!                     └─► guard   security headers, login, stopping, panics
 //!                           ├─► page   files, which use the API like any other client
 //!                           └─► api    one module for each subject, one function for each call
-//!                                 └─► audit   who changed or read what
+//!                                 ├─► audit     who changed or read what
+//!                                 └─► mailbox   calls that another replica has to answer
 //! ```
 //!
 //! [`AdminSocket`] has the same API for commands on the machine of the bridge.
@@ -35,6 +36,7 @@ mod guard;
 mod history;
 mod listener;
 mod local;
+mod mailbox;
 mod monitor;
 mod openapi;
 mod page;

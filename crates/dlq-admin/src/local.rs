@@ -39,7 +39,7 @@ impl OfflineApi {
         let mut app = AppState::new(bridge, control, auth, clock);
         app.has_configuration = has_configuration;
         let app = Arc::new(app);
-        let routes = guard::without_login(api::offline().0, &app, Principal::offline());
+        let routes = guard::without_login(api::offline().into_router(), &app, Principal::offline());
         Self {
             app,
             routes,

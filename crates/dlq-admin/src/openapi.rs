@@ -1,9 +1,12 @@
 //! The description of the API, generated from its types and functions.
 
+use utoipa::openapi::extensions::Extensions;
 use utoipa::openapi::security::{ApiKey, ApiKeyValue, HttpAuthScheme, HttpBuilder, SecurityScheme};
+use utoipa::openapi::{Content, ObjectBuilder, RefOr, Schema, Type};
 use utoipa::{Modify, OpenApi};
 
 use crate::api::dead_letters::{self, change, export, import};
+use crate::api::scope::{self, Scope};
 use crate::api::{
     actions, configuration, delivery, events, jobs, login, messages, queues, replicas, resend,
     state, tap,
@@ -15,7 +18,11 @@ use crate::api::{
         title = "mqtt-bridge",
         description = "The admin API of the bridge. It shows the state of the bridge, and manages \
                        messages and dead letters. A change with the cookie of a page session also \
-                       needs the header `X-Bridge-Page`. Every error is an RFC 9457 problem.",
+                       needs the header `X-Bridge-Page`. Every error is an RFC 9457 problem. \
+                       If replicas share their queue, `x-scope` says whether a call covers the whole \
+                       `bridge` or one `process`. Without a shared queue, each call covers one replica. \
+                       An answer that covers one replica names it in `only_replica` and in the header \
+                       `Bridge-Replica`. A request with this header is refused with 421 by all other replicas.",
         license(name = "Apache-2.0", identifier = "Apache-2.0"),
     ),
     servers((url = "/", description = "This bridge")),
@@ -61,7 +68,7 @@ use crate::api::{
         crate::api::delete::delete,
     ),
     security(("token" = []), ("page" = [])),
-    modifiers(&Schemes),
+    modifiers(&Schemes, &Scopes),
     tags(
         (name = "session", description = "Page sessions"),
         (name = "state", description = "The state of the bridge"),
@@ -88,6 +95,64 @@ impl Modify for Schemes {
             ApiKeyValue::with_description("bridge", "Over TLS, its name is `__Host-bridge`");
         let cookie = SecurityScheme::ApiKey(ApiKey::Cookie(cookie));
         components.add_security_scheme("page", cookie);
+    }
+}
+
+/// Adds the scope of each call, and the field that names a replica to each answer.
+struct Scopes;
+
+impl Modify for Scopes {
+    fn modify(&self, api: &mut utoipa::openapi::OpenApi) {
+        let mut answers = Vec::new();
+        for (path, scope) in crate::api::calls().scopes() {
+            let name = if scope == Scope::Process {
+                "process"
+            } else {
+                "bridge"
+            };
+            let item = api.paths.paths.get_mut(path).into_iter();
+            let calls = item.flat_map(|item| [&mut item.get, &mut item.post, &mut item.delete]);
+            for call in calls.flatten() {
+                call.extensions = Some(Extensions::from_iter([("x-scope", name)]));
+                let responses = call.responses.responses.values();
+                let contents = responses.filter_map(|response| match response {
+                    RefOr::T(response) => Some(&response.content),
+                    RefOr::Ref(_) => None,
+                });
+                let objects = contents
+                    .flatten()
+                    .filter(|(media, _)| !media.ends_with("ndjson"));
+                answers.extend(objects.filter_map(|(_, content)| match content {
+                    RefOr::T(Content {
+                        schema: Some(RefOr::Ref(schema)),
+                        ..
+                    }) => Some(schema.ref_location.clone()),
+                    _ => None,
+                }));
+            }
+        }
+        let field = ObjectBuilder::new().schema_type(Type::String);
+        let field = field.description(Some(
+            "The replica that has answered, if the answer covers no other.",
+        ));
+        let field = field.build();
+        for (name, schema) in &mut api.components.get_or_insert_default().schemas {
+            if !answers.contains(&format!("#/components/schemas/{name}")) {
+                continue;
+            }
+            match schema {
+                RefOr::T(Schema::Object(object)) => {
+                    object
+                        .properties
+                        .insert(scope::FIELD.to_owned(), field.clone().into());
+                }
+                RefOr::T(Schema::AllOf(parts)) => {
+                    let object = ObjectBuilder::new().property(scope::FIELD, field.clone());
+                    parts.items.push(object.into());
+                }
+                _ => {}
+            }
+        }
     }
 }
 
@@ -138,6 +203,10 @@ mod tests {
                 assert!(names.insert(name), "{name} is there twice");
                 let problem = call.pointer("/responses/default/content/application~1problem+json");
                 assert!(problem.is_some(), "{method} {path}");
+                assert!(
+                    call.get("x-scope").is_some(),
+                    "{method} {path} has no scope"
+                );
             }
         }
         assert!(names.len() > 5);

@@ -37,6 +37,7 @@ pub(crate) enum ProblemKind {
     ClientIdInUse,
     NotResynced,
     NotResent,
+    OtherReplica,
     TooLarge,
     NotJson,
     Invalid,
@@ -48,6 +49,7 @@ pub(crate) enum ProblemKind {
     StoreUnavailable,
     NotRecorded,
     NoAnswer,
+    NoActiveReplica,
 }
 
 impl ProblemKind {
@@ -86,6 +88,7 @@ impl ProblemKind {
             Self::NotResent => (409, "not-resent", "Nothing can be resent here"),
             Self::TooLarge => (413, "too-large", "The body is too large"),
             Self::NotJson => (415, "not-json", "The body has the wrong media type"),
+            Self::OtherReplica => (421, "other-replica", "Another replica has got the request"),
             Self::Invalid => (422, "invalid", "The request is not valid"),
             Self::ConfigurationInvalid => (
                 422,
@@ -99,9 +102,14 @@ impl ProblemKind {
             Self::StoreUnavailable => (503, "store-unavailable", "The store does not work"),
             Self::NotRecorded => (503, "not-recorded", "The trail cannot record this"),
             Self::NoAnswer => (503, "no-answer", "There was no answer in time"),
+            Self::NoActiveReplica => (503, "no-active-replica", "No replica is active"),
         }
     }
 }
+
+/// Marks the response of a replica that has done nothing, because the work may be at another replica.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Elsewhere;
 
 /// A problem that is sent to the client.
 #[derive(Debug)]
@@ -111,6 +119,7 @@ pub(crate) struct Problem {
     field: Option<String>,
     place: Option<(usize, usize)>,
     retry_after: Option<Duration>,
+    is_elsewhere: bool,
 }
 
 /// RFC 9457 problem details.
@@ -150,6 +159,7 @@ impl Problem {
             field: None,
             place: None,
             retry_after: None,
+            is_elsewhere: false,
         }
     }
 
@@ -183,6 +193,21 @@ impl Problem {
     pub(crate) fn retry_after(mut self, wait: Duration) -> Self {
         self.retry_after = Some(wait);
         self
+    }
+
+    /// Gives the response the mark [`Elsewhere`].
+    pub(crate) const fn elsewhere(mut self) -> Self {
+        self.is_elsewhere = true;
+        self
+    }
+
+    /// The answer of a standby to a call for the active replica. The client gets it if no replica is active.
+    pub(crate) fn on_standby() -> Self {
+        let detail =
+            "only the active replica can do this, and no replica is active now; nothing was done";
+        Self::new(ProblemKind::NoActiveReplica, detail)
+            .retry_after(Duration::from_secs(5))
+            .elsewhere()
     }
 
     /// Something with this name does not exist.
@@ -322,6 +347,9 @@ impl IntoResponse for Problem {
         let mut response = Response::new(Body::from(body));
         *response.status_mut() =
             StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+        if self.is_elsewhere {
+            response.extensions_mut().insert(Elsewhere);
+        }
         let headers = response.headers_mut();
         headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(MEDIA_TYPE));
         if status == 401 {

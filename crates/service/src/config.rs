@@ -42,6 +42,9 @@ use self::tables::LoadedTables;
 pub struct Config {
     /// The name of this bridge.
     pub bridge_id: Name,
+    /// The name of this replica, if the file is one for several replicas: it has a lease, a shared queue,
+    /// a client id with a suffix or the hostname, a `$share` filter or `bridge.instance_id`.
+    pub replica: Option<String>,
     /// The folder for everything that the bridge stores.
     pub data_dir: PathBuf,
     /// The budgets as the file has them.
@@ -187,8 +190,8 @@ struct RootSection {
 struct BridgeSection {
     /// The name of this bridge in logs and metrics.
     id: String,
-    /// The name of this replica; it shows people which replica holds the lease; the default is the
-    /// hostname.
+    /// The name of this replica in the answers of the admin API, and as the holder of a lease; the
+    /// default is the hostname.
     instance_id: Option<String>,
 }
 
@@ -376,9 +379,10 @@ pub(crate) fn read(
     let archive = archives.retention(trail.is_some() || !root.at("trail").is_valid());
     let instance = Some(root.at("bridge").at("instance_id").peek()).filter(|id| !id.is_empty());
     let instance = instance.or_else(|| root.host().hostname().ok());
+    let instance = instance.unwrap_or_else(|| root.host().nonce().digits().to_owned());
     let sessions = table.read(&BridgeContext {
         id: bridge_id.as_ref(),
-        instance: &instance.unwrap_or_else(|| root.host().nonce().digits().to_owned()),
+        instance: &instance,
         data_dir: &data_dir,
         has_shared_store: shared_queue.is_some(),
     });
@@ -411,8 +415,20 @@ pub(crate) fn read(
             .lease
             .and_then(|lease| lease.check(&section, bridge_id.as_ref(), lease_owner(&section)))
     };
+    // A client id such as `plant-${HOSTNAME}`.
+    let has_instance_in_id = identities.keys().any(|name| {
+        let client_id = root.at("sessions").at(name.as_str()).at("client_id");
+        client_id.has_variable() && client_id.peek().contains(&instance)
+    });
+    let is_for_replicas = lease.is_some()
+        || has_instance_in_id
+        || shared_queue.is_some()
+        || identities.values().any(|it| it.suffix.is_some())
+        || routes.iter().any(RouteSpec::is_shared)
+        || root.at("bridge").has("instance_id");
     Some(Config {
         bridge_id: bridge_id?,
+        replica: is_for_replicas.then_some(instance),
         data_dir,
         limits: fields.limits,
         memory,

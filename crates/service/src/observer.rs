@@ -7,7 +7,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use bridge_core::{BoxFuture, Clock, Name, Replicas, Timestamp};
+use bridge_core::{BoxFuture, Clock, Name, Replicas, StateStore, Timestamp};
 use bridge_dlq_admin::{
     BridgeInfo, LeaseStatus, LogEvent, ManagedBridge, NamedToken, ReloadError, ReloadPlan,
     SessionSummary,
@@ -343,6 +343,10 @@ impl ManagedBridge for Observer {
         self.storage.replica().map(Replica::replicas)
     }
 
+    fn shared_state(&self) -> Option<Arc<dyn StateStore>> {
+        self.storage.replica()?.state()
+    }
+
     fn member_ids(&self) -> Vec<String> {
         member_ids(&self.config())
     }
@@ -422,6 +426,8 @@ pub fn describe(config: &Config) -> BridgeInfo {
     });
     BridgeInfo {
         bridge: config.bridge_id.clone(),
+        replica: config.replica.clone(),
+        has_shared_queue: config.shared_queue().is_some(),
         version: env!("CARGO_PKG_VERSION"),
         routes: config.routes.clone(),
         sessions: sessions.collect(),

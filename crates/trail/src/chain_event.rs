@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bridge_core::Timestamp;
+use bridge_core::{EntryId, Timestamp};
 use serde::{Deserialize, Serialize};
 
 /// The content of an event block.
@@ -76,10 +76,13 @@ pub struct ActionEntries {
     pub at: Timestamp,
     /// The outcome as the admin API names it, or `requested` before the action begins.
     pub outcome: String,
-    /// The id of an entry without its number, such as `telemetry~cloud`.
+    /// The beginning of their ids, such as `telemetry~cloud`.
     pub binding: String,
     /// The numbers of the entries.
     pub numbers: Vec<u64>,
+    /// The tag of each of them. Version 0.2.0 has recorded none.
+    #[serde(default)]
+    pub tags: Vec<u32>,
 }
 
 /// Says that retention deletes a segment. It is written before the segment is deleted.
@@ -139,21 +142,34 @@ impl OperatorAction {
     }
 
     /// The groups that contain the entry with this id.
-    pub fn groups_of<'a>(&'a self, entry: &'a str) -> impl Iterator<Item = &'a ActionEntries> {
-        let entry = ActionEntries::split(entry);
+    pub fn groups_of<'a>(&'a self, entry: &'a EntryId) -> impl Iterator<Item = &'a ActionEntries> {
+        let binding = ActionEntries::binding_of(entry);
         self.entries.iter().filter(move |group| {
-            entry.is_some_and(|(binding, number)| {
-                group.binding == binding && group.numbers.contains(&number)
-            })
+            let is_named = |(number, tag): (u64, Option<u32>)| {
+                number == entry.seq.get() && tag.is_none_or(|tag| tag == entry.tag)
+            };
+            group.binding == binding && group.entries().any(is_named)
         })
     }
 }
 
 impl ActionEntries {
-    /// The binding and the number in the id of an entry.
-    pub fn split(entry: &str) -> Option<(&str, u64)> {
-        let (binding, number) = entry.rsplit_once('~')?;
-        Some((binding, number.parse().ok()?))
+    /// The field `binding` of a group with this entry.
+    pub fn binding_of(entry: &EntryId) -> String {
+        format!("{}~{}", entry.binding.route, entry.binding.binding)
+    }
+
+    /// The ids of the entries, as they were written when the action was recorded.
+    pub fn ids(&self) -> impl Iterator<Item = String> {
+        self.entries().map(|(number, tag)| match tag {
+            Some(tag) => format!("{}~{number}~{tag:08x}", self.binding),
+            None => format!("{}~{number}", self.binding),
+        })
+    }
+
+    fn entries(&self) -> impl Iterator<Item = (u64, Option<u32>)> {
+        let numbers = self.numbers.iter().enumerate();
+        numbers.map(|(at, number)| (*number, self.tags.get(at).copied()))
     }
 }
 

@@ -25,7 +25,7 @@ const MAX_PAYLOAD: u64 = 256 << 20;
 #[derive(Debug, Args)]
 #[group(id = "selection")]
 pub(crate) struct SelectionArgs {
-    /// A topic, which may have wildcards, or ids of entries such as telemetry~cloud~4711. The topic
+    /// A topic, which may have wildcards, or ids of entries such as telemetry~cloud~4711~9c1f03ab. The topic
     /// is the one at the source; `find` also accepts the one at the destination
     #[arg(value_name = "TOPIC|ENTRY", help_heading = HEADING)]
     subjects: Vec<Subject>,
@@ -244,7 +244,10 @@ mod tests {
                 "--route telemetry --binding cloud",
                 "?binding=cloud&route=telemetry",
             ),
-            ("a~b~1 a~b~2", "?entry=a%7Eb%7E1%2Ca%7Eb%7E2"),
+            (
+                "a~b~1~9c1f03ab a~b~2~9c1f03ab",
+                "?entry=a%7Eb%7E1%7E9c1f03ab%2Ca%7Eb%7E2%7E9c1f03ab",
+            ),
             (
                 "a~b/# --reason expired",
                 "?reason=expired&topic=a%7Eb%2F%23",
@@ -257,7 +260,10 @@ mod tests {
             ("--contains a", "no longer exists: use --text"),
             ("--topic a", "no longer exists: write the topic"),
             ("--message-id a", "no longer exists: use --id"),
-            ("--dead-letter a~b~1", "no longer exists: write the id"),
+            (
+                "--dead-letter a~b~1~9c1f03ab",
+                "no longer exists: write the id",
+            ),
         ] {
             assert!(
                 parameters(line).contains(expected),

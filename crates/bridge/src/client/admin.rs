@@ -33,6 +33,11 @@ impl AdminClient {
         self.http.is_in_process()
     }
 
+    /// See [`ApiConnection::choose_replica_anew`].
+    pub(crate) fn choose_replica_anew(&self) {
+        self.http.choose_replica_anew();
+    }
+
     /// Sends a call, and returns its response.
     pub(crate) async fn call<T: DeserializeOwned>(&self, call: Call<T>) -> Result<T, ClientError> {
         self.decode(

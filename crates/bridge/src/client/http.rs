@@ -1,13 +1,18 @@
 //! An HTTP/1.1 client for the admin API. Each request has its own connection, and each step has a
-//! deadline. The client follows no redirects and repeats no request.
+//! deadline. The client follows no redirects.
+//!
+//! An address may lead to several replicas. Once an answer has covered only one of them, all further
+//! requests are for that replica. The client repeats a request only if another replica has refused it for
+//! this reason.
 
+use std::cell::{Cell, RefCell};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_dlq_admin::client::SUDO_HEADER;
+use bridge_dlq_admin::client::{REPLICA_HEADER, SUDO_HEADER};
 use bridge_dlq_admin::{AdminSocket, OfflineApi};
 use bridge_net::dial::{DialError, DialTarget, RESOLVING, TcpDialer};
 use bridge_net::http::{HttpConnection, HttpError};
@@ -26,6 +31,7 @@ use super::error::{ClientError, ProblemResponse, Target};
 use super::token::AdminToken;
 use crate::client::listener_url::ListenerUrl;
 use crate::exit::FAILED as EXIT_SOME_NOT;
+use crate::output;
 
 /// How long it may take to connect and to set up TLS.
 const CONNECT: Duration = Duration::from_secs(10);
@@ -33,12 +39,24 @@ const CONNECT: Duration = Duration::from_secs(10);
 const LARGEST: usize = 1 << 30;
 /// The largest answer to a refused request.
 const LARGEST_PROBLEM: usize = 64 << 10;
+/// How long a request is repeated until it reaches its replica, and the pause between two attempts.
+const REPEAT_TIMEOUT: Duration = Duration::from_secs(10);
+const REPEAT_PAUSE: Duration = Duration::from_millis(10);
 
 /// Sends requests of the admin API to one bridge, or to a data folder.
 pub(crate) struct ApiConnection {
     target: Target,
     way: ApiTarget,
     time_limit: Duration,
+    replica: ChosenReplica,
+}
+
+/// The replica that the requests of a command are for.
+#[derive(Default)]
+struct ChosenReplica {
+    name: RefCell<Option<HeaderValue>>,
+    /// Whether the output of the command names the replica itself.
+    is_named: Cell<bool>,
 }
 
 /// How requests are sent.
@@ -106,6 +124,7 @@ impl ApiConnection {
                 tls: tls.map(Box::new),
             },
             time_limit,
+            replica: ChosenReplica::default(),
         }
     }
 
@@ -115,6 +134,7 @@ impl ApiConnection {
             target: Target::Socket(folder.clone()),
             way: ApiTarget::Socket(folder),
             time_limit,
+            replica: ChosenReplica::default(),
         }
     }
 
@@ -128,6 +148,7 @@ impl ApiConnection {
             target: Target::Folder(folder),
             way: ApiTarget::InProcess(offline),
             time_limit,
+            replica: ChosenReplica::default(),
         }
     }
 
@@ -139,6 +160,12 @@ impl ApiConnection {
     /// Whether the admin API is inside this process, so that its jobs end with this process.
     pub(crate) const fn is_in_process(&self) -> bool {
         matches!(self.way, ApiTarget::InProcess(_))
+    }
+
+    /// Lets the next request go to any replica. From now on, the command has to say itself which one has answered.
+    pub(crate) fn choose_replica_anew(&self) {
+        self.replica.name.take();
+        self.replica.is_named.set(true);
     }
 
     /// Sends a GET request.
@@ -234,13 +261,28 @@ impl ApiConnection {
     /// Sends the request. Returns an error if the status does not mean success.
     async fn exchange(
         &self,
-        request: Request<Bytes>,
+        mut request: Request<Bytes>,
         time_limit: Duration,
         changing: bool,
     ) -> Result<ApiReply, ClientError> {
-        let mut connection = self.connect().await?;
-        let response = connection.send(request, time_limit).await;
-        let response = response.map_err(|error| self.broken(error, changing))?;
+        if let Some(replica) = self.replica.name.borrow().clone() {
+            request.headers_mut().insert(REPLICA_HEADER, replica);
+        }
+        let began = std::time::Instant::now();
+        let (response, connection) = loop {
+            let mut connection = self.connect().await?;
+            let response = connection.send(request.clone(), time_limit).await;
+            let response = response.map_err(|error| self.broken(error, changing))?;
+            let is_misdirected = response.status() == StatusCode::MISDIRECTED_REQUEST
+                && is_problem(response.headers());
+            if !is_misdirected || began.elapsed() >= REPEAT_TIMEOUT {
+                break (response, connection);
+            }
+            tokio::time::sleep(REPEAT_PAUSE).await;
+        };
+        if let Some(replica) = response.headers().get(REPLICA_HEADER) {
+            self.replica.choose(replica);
+        }
         let status = response.status();
         if !status.is_success() {
             return Err(self.refusal(response, changing).await?);
@@ -383,6 +425,17 @@ impl ApiConnection {
         ClientError::UnexpectedResponse {
             target: self.target.clone(),
             why,
+        }
+    }
+}
+
+impl ChosenReplica {
+    /// Says once that the command concerns only this replica, before the command prints its answer.
+    fn choose(&self, name: &HeaderValue) {
+        if self.name.replace(Some(name.clone())).is_none() && !self.is_named.get() {
+            let name = output::escape(&String::from_utf8_lossy(name.as_bytes()));
+            // A closed stderr must not hide the result of a change.
+            let _ = output::eprint(format!("this command covers only replica {name}\n"));
         }
     }
 }

@@ -105,6 +105,8 @@ fn read<T>(
         Some(config) => bridge_service::describe(config),
         None => BridgeInfo {
             bridge: Name::parse("offline")?,
+            replica: None,
+            has_shared_queue: false,
             version: env!("CARGO_PKG_VERSION"),
             routes: Vec::new(),
             sessions: Vec::new(),

@@ -44,7 +44,7 @@ pub(crate) struct ActionsArgs {
     /// Only actions of this kind
     #[arg(long, value_name = "KIND", value_parser = KINDS)]
     action: Option<String>,
-    /// Only actions on this entry, such as telemetry~cloud~4711
+    /// Only actions on this entry, such as telemetry~cloud~4711~9c1f03ab
     #[arg(long, value_name = "ENTRY")]
     entry: Option<EntryId>,
     /// Only the action with this id, which --json prints, with all its entries

@@ -54,7 +54,14 @@ fn set_paused(args: &BindingArgs, paused: bool) -> anyhow::Result<ExitCode> {
     let render = |response: PauseResponse| {
         let state = if paused { "is paused" } else { "sends" };
         let already = if response.changed { "" } else { " already" };
-        format!("{binding} {state}{already}\n")
+        let unconfirmed = response.unconfirmed.iter().map(|replica| {
+            let replica = output::escape(replica);
+            format!("but replica {replica} has not confirmed this; it follows when it reaches the database\n")
+        });
+        format!(
+            "{binding} {state}{already}\n{}",
+            unconfirmed.collect::<Vec<_>>().concat()
+        )
     };
     remote::connect(&args.remote.connection, async |client| {
         let call = api::set_paused(binding, paused);

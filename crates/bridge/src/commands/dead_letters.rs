@@ -15,11 +15,10 @@ use std::process::ExitCode;
 
 use clap::Subcommand;
 
-pub(super) use self::list::mention_other_replica;
 use crate::exit;
 
 const REDRIVE_EXAMPLES: &str = "Examples:
-  mqtt-bridge dead-letters redrive telemetry~cloud~4711 --wait 10s
+  mqtt-bridge dead-letters redrive telemetry~cloud~4711~9c1f03ab --wait 10s
   mqtt-bridge dead-letters redrive --reason not_authorized --since 2h --dry-run
   mqtt-bridge dead-letters redrive --all --offline";
 

@@ -6,7 +6,6 @@ use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{DeleteMessagesRequest, MessageQuery};
 use clap::Args;
 
-use super::dead_letters::mention_other_replica;
 use super::{confirm, jobs};
 use crate::args::selection::{RemovedArgs, SelectionArgs};
 use crate::args::{HEADING, RemoteArgs};
@@ -68,9 +67,6 @@ pub(super) fn run(args: &DeleteArgs) -> anyhow::Result<ExitCode> {
         let job = jobs::follow_to_end(client, job, args.remote.json).await?;
         if request.filter.topic.is_some() && job.as_ref().is_some_and(|it| it.matched == 0) {
             output::eprint("nothing has matched; the topic has to be the one at the source\n")?;
-        }
-        if !client.is_local() {
-            mention_other_replica(client).await?;
         }
         Ok(job.as_ref().map_or(exit::status(false), jobs::exit_status))
     };

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use bridge_core::MessageId;
 use bridge_dlq_admin::client as api;
-use bridge_dlq_admin::types::{DeletedView, HeldUpView, JobView};
+use bridge_dlq_admin::types::{DeletedView, HeldUpView, JobList, JobView};
 use clap::{Args, Subcommand};
 use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
@@ -84,7 +84,10 @@ pub(super) fn run(command: &JobsCommand) -> anyhow::Result<ExitCode> {
 }
 
 async fn list(client: &AdminClient, json: bool) -> anyhow::Result<ExitCode> {
-    let jobs = client.call(api::jobs()).await?.items;
+    let JobList { items: jobs, gaps } = client.call(api::jobs()).await?;
+    for gap in gaps {
+        output::eprint(output::escape(&gap) + "\n")?;
+    }
     if json {
         return output::print_json(&json!({ "jobs": jobs }));
     }

@@ -42,8 +42,7 @@ pub(super) fn run(args: &LeaveArgs) -> anyhow::Result<ExitCode> {
         let begun = client.call(api::leave(args.force)).await?;
         let Some(left) = follow(client, begun).await? else {
             return output::fail(
-                "the replica is not leaving any more: it has restarted, or the address leads to \
-                 several replicas; run the command again, at that one replica",
+                "the replica is not leaving any more, because it has restarted; run the command again at that replica",
             );
         };
         for warning in &left.warnings {
@@ -61,8 +60,6 @@ pub(super) fn run(args: &LeaveArgs) -> anyhow::Result<ExitCode> {
 
 /// Shows each new line of the progress, and each new condition. `None` if the replica that answers is
 /// not leaving.
-///
-/// This only reads: behind a load balancer, a repeated request would let other replicas leave too.
 async fn follow(client: &AdminClient, mut view: LeaveView) -> anyhow::Result<Option<LeaveView>> {
     let (client_ids, mut shown) = (view.client_ids.clone(), BTreeSet::new());
     while !view.done {

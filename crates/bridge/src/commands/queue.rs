@@ -38,7 +38,7 @@ pub(crate) enum QueueCommand {
 /// The arguments that choose a message.
 #[derive(Debug, Args)]
 pub(crate) struct EntryArgs {
-    /// The message: the `entry` that `mqtt-bridge find` shows, such as telemetry~cloud~4711
+    /// The message: the `entry` that `mqtt-bridge find` shows, such as telemetry~cloud~4711~9c1f03ab
     #[arg(value_name = "ENTRY")]
     entry: EntryId,
     #[command(flatten)]

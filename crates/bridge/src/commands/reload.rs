@@ -26,11 +26,17 @@ pub(super) fn run(
         remote: args,
     }: &ReloadArgs,
 ) -> anyhow::Result<ExitCode> {
+    let is_variable = |file: std::path::PathBuf| file.to_string_lossy().starts_with("env:");
+    let unchanged = if args.connection.config_file().is_ok_and(is_variable) {
+        "nothing has changed; a running bridge cannot see a change of its variables, so restart it"
+    } else {
+        "nothing has changed"
+    };
     let result = remote::connect(&args.connection, async |client| {
         let call = api::reload(*force, args.connection.timeout);
         client
             .print(call, args.json, |response| {
-                render(&response.changes, "nothing has changed")
+                render(&response.changes, unchanged)
             })
             .await
     });

@@ -98,13 +98,14 @@ fn ask(args: &StatusArgs) -> anyhow::Result<ExitCode> {
 
 /// Asks for the state and prints it. `clear` is printed before the text.
 async fn print_status(client: &AdminClient, json: bool, clear: &str) -> anyhow::Result<ExitCode> {
+    client.choose_replica_anew();
+    // This answer chooses the replica for the other calls.
+    let sessions = client.call(api::sessions()).await?.items;
     let bridge = client.call(api::bridge()).await?;
     let conditions = client.call(api::conditions()).await?.items;
     let routes = client.call(api::routes()).await?.items;
-    let sessions = client.call(api::sessions()).await?.items;
     let bindings = client.call(api::bindings()).await?.items;
-    let lists_all = !json && bridge.replica.is_some();
-    let replicas = client.call(api::replicas(lists_all)).await?.items;
+    let replicas = client.call(api::replicas(!json)).await?.items;
     // The rest of the status is needed most when the store fails, so this does not wait for it.
     let groups = client.call(api::dead_letter_groups(&MessageQuery::default()));
     let groups = timeout(GROUPS_TIMEOUT, groups)
@@ -124,7 +125,7 @@ async fn print_status(client: &AdminClient, json: bool, clear: &str) -> anyhow::
     }
     let mut text = Text::default();
     text.raw(clear);
-    add_bridge(&mut text, &bridge);
+    add_bridge(&mut text, &bridge, replicas.is_empty());
     text.conditions(&conditions);
     add_alarms(&mut text, &bridge);
     let mut all = Vec::new();
@@ -132,16 +133,22 @@ async fn print_status(client: &AdminClient, json: bool, clear: &str) -> anyhow::
         all.push((replica, client.decode(&replica.bindings)?));
     }
     add_replicas(&mut text, &all);
+    if let Some(replica) = bridge.replica.as_ref().filter(|_| all.len() > 1) {
+        text.sentence(format!("at replica {replica}:"));
+    }
     add_sessions(&mut text, &sessions);
     text.line("");
     add_routes(&mut text, &routes);
     text.line("");
+    if all.len() > 1 {
+        text.line("at all replicas together:");
+    }
     add_bindings(&mut text, &bindings);
     if let Some(groups) = groups.filter(|groups| !groups.items.is_empty()) {
         text.line("");
         add_groups(&mut text, &groups);
     }
-    for (replica, bindings) in all.iter().filter(|(replica, _)| !replica.is_self) {
+    for (replica, bindings) in all.iter().filter(|_| all.len() > 1) {
         text.line("");
         text.sentence(format!(
             "replica {}, seen at {}",
@@ -156,7 +163,8 @@ async fn print_status(client: &AdminClient, json: bool, clear: &str) -> anyhow::
     output::print(text)
 }
 
-fn add_bridge(text: &mut Text, bridge: &BridgeView) {
+/// `has_own_store` says that the bridge has no shared queue.
+fn add_bridge(text: &mut Text, bridge: &BridgeView, has_own_store: bool) {
     let is_standby = bridge.role.as_deref() == Some("standby");
     let active = bridge.lease_holder.as_ref().filter(|_| is_standby);
     let mut facts = vec![format!("bridge {} {}", bridge.id, bridge.version)];
@@ -166,6 +174,9 @@ fn add_bridge(text: &mut Text, bridge: &BridgeView) {
     let configured = bridge.configured.as_ref();
     facts.extend(configured.map(|at| format!("configuration read at {at}")));
     text.sentence(facts.join(", "));
+    if bridge.replica.is_some() && has_own_store {
+        text.line("all of this concerns only this replica; each other one has its own messages");
+    }
     if bridge.budgets.memory_bytes.is_some() {
         text.line(format::budgets(&bridge.budgets, "the present rate"));
     }

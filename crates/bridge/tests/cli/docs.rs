@@ -49,6 +49,11 @@ fn bridge(arguments: &[&str], folder: &Path) -> Output {
         .args(arguments)
         // The chapter on growth has one file for several bridges.
         .env("PART", "north")
+        // The chapter on ECS has its secrets in variables.
+        .envs(
+            ["ADMIN_TOKEN", "DATABASE_PASSWORD", "CLOUD_PASSWORD"]
+                .map(|it| (it, "only-for-this-test")),
+        )
         .current_dir(folder)
         .output()
         .unwrap()

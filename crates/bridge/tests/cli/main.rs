@@ -35,7 +35,7 @@ const TWO_ROUTES: &str = r#"bridge: { id: plant-7 }
 data_dir: /var/lib/mqtt-bridge
 sessions:
   plant: { url: "mqtt://localhost:1883", client_id: "plant-7${REPLICA:-}" }
-  cloud: { url: "mqtt://localhost:1884", client_id: plant-7-up, max_in_flight: 20 }
+  cloud: { url: "mqtt://localhost:1884", client_id: "plant-7-up${REPLICA:-}", max_in_flight: 20 }
 routes:
   telemetry:
     from: { session: plant, topics: ["sensors/#", "$share/group/sensors/+/state"] }
@@ -140,8 +140,8 @@ fn a_warning_fails_the_check_with_deny_warnings() {
         .replace("max_in_flight: 20", "protocol: 3.1.1")
         .replace("mqtt://localhost:1884", "mqtts://broker.example.com")
         .replace(
-            "client_id: plant-7-up",
-            "client_id: plant-7-up, tls: { insecure_skip_verify: true }",
+            "protocol: 3.1.1",
+            "tls: { insecure_skip_verify: true }, protocol: 3.1.1",
         );
     let folder = folder_with(&doubtful);
     let mut all = String::new();
@@ -299,8 +299,8 @@ fn the_file_comes_from_argument_option_or_environment() {
 #[test]
 fn a_password_file_is_beside_the_file() {
     let folder = folder_with(&TWO_ROUTES.replace(
-        "client_id: plant-7-up,",
-        "client_id: plant-7-up, username: u, password_file: secrets/cloud,",
+        "max_in_flight: 20",
+        "username: u, password_file: secrets/cloud, max_in_flight: 20",
     ));
     std::fs::create_dir(folder.path().join("secrets")).unwrap();
     std::fs::write(folder.path().join("secrets/cloud"), "p@:/%#\n").unwrap();
@@ -412,15 +412,24 @@ fn a_wrong_command_line_is_explained() {
             "cannot be used with",
         ),
         (
-            vec!["resend", "energy~days~324", "energy~quarters~323"],
+            vec![
+                "resend",
+                "energy~days~324~9c1f03ab",
+                "energy~quarters~323~9c1f03ab",
+            ],
             "belong to energy/days and to energy/quarters",
         ),
         (
-            vec!["resend", "energy~days~324", "--binding", "energy/quarters"],
+            vec![
+                "resend",
+                "energy~days~324~9c1f03ab",
+                "--binding",
+                "energy/quarters",
+            ],
             "belong to energy/days, and can be resent only there",
         ),
         (
-            vec!["resend", "energy~days~324", "--route", "other"],
+            vec!["resend", "energy~days~324~9c1f03ab", "--route", "other"],
             "belong to energy/days, and can be resent only there",
         ),
     ] {

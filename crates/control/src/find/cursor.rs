@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use bridge_core::{BindingKey, MessageId, Name, Seq, View};
+use bridge_core::{BindingKey, MessageId, Name, Seq, StoredEntry, View};
 use bridge_trail::TrailPosition;
 
 use super::VIEWS;
@@ -80,7 +80,7 @@ pub(super) enum LateRecords {
 pub(super) enum WaitingPosition {
     /// A message that is only in memory.
     Memory(BindingKey, MessageId),
-    /// A message that waits at another replica. Without a binding: all messages before this number.
+    /// A message that waits in a shared queue. Without a binding: all messages before this number.
     Peer(Seq, Option<BindingKey>),
     Stored(StorePosition),
 }
@@ -125,11 +125,10 @@ impl FindCursor {
 
 impl StorePosition {
     pub(super) fn beginning(view: View, binding: &BindingKey) -> Self {
-        let binding = binding.clone();
-        let seq = Seq::new(0);
+        let (binding, seq, tag) = (binding.clone(), Seq::new(0), 0);
         Self {
             view,
-            id: EntryId { binding, seq },
+            id: EntryId { binding, seq, tag },
             count: 0,
         }
     }
@@ -144,8 +143,8 @@ impl StorePosition {
         (self.id.seq.get() > 0).then_some(self.id.seq)
     }
 
-    pub(super) const fn pass(&mut self, seq: Seq) {
-        self.id.seq = seq;
+    pub(super) fn pass(&mut self, entry: &StoredEntry) {
+        (self.id.seq, self.id.tag) = (entry.seq, EntryId::tag_of(entry));
         self.count = self.count.saturating_add(1);
     }
 
@@ -309,12 +308,12 @@ mod tests {
             "end.13-12-345-6",
             "peer~~7.start",
             "peer~a~b~7.start",
-            "queue~telemetry~cloud~4711~17.start",
-            "dead~a~b_c-d~1~18446744073709551615.13-12-345-6.later.1-1-2-3",
+            "queue~telemetry~cloud~4711~9c1f03ab~17.start",
+            "dead~a~b_c-d~1~9c1f03ab~18446744073709551615.13-12-345-6.later.1-1-2-3",
             "memory~a~b~019ad4a2-5614-7707-8707-070707070707.start",
             "end.start.now.1-1-2-3",
             "archive.1-1-2-3..start.start",
-            "outcomes.end.019ad4a2-5614-7707-8707-070707070707.queue~a~b~1~1.start",
+            "outcomes.end.019ad4a2-5614-7707-8707-070707070707.queue~a~b~1~9c1f03ab~1.start",
         ] {
             let cursor: FindCursor = text.parse().unwrap();
             assert_eq!(cursor.to_string(), text);
@@ -324,8 +323,8 @@ mod tests {
             "start",
             "start.",
             "queue~a~b~1.end",
-            "queue~a~b~0~1.end",
-            "x~a~b~1~1.end",
+            "queue~a~b~0~9c1f03ab~1.end",
+            "x~a~b~1~9c1f03ab~1.end",
             "end.end.now",
             "end.end.now.1-1-2-3.4",
         ] {

@@ -125,12 +125,16 @@ pub enum MessageLocation {
         /// Why the binding has given it up.
         info: DeadLetterInfo,
     },
-    /// The message waits at another replica.
+    /// The message waits in a shared queue.
     AtReplica {
-        /// The name of that replica.
+        /// Its id in the store.
+        entry: EntryId,
+        /// The name of the replica that sends it.
         replica: String,
         /// Why the message is deferred; `None` if it is in the queue.
         deferred: Option<DeferInfo>,
+        /// When the binding gives up a deferred message.
+        until: Option<Timestamp>,
     },
     /// The message is not in the bridge any more.
     Left {
@@ -167,9 +171,11 @@ impl MessageLocation {
     /// Its id in the store, as long as it is there.
     pub const fn entry(&self) -> Option<&EntryId> {
         match self {
-            Self::Queued { entry, .. } | Self::Deferred { entry, .. } => Some(entry),
+            Self::Queued { entry, .. }
+            | Self::Deferred { entry, .. }
+            | Self::AtReplica { entry, .. } => Some(entry),
             Self::DeadLetter { id, .. } => Some(id),
-            Self::InProgress { .. } | Self::AtReplica { .. } | Self::Left { .. } => None,
+            Self::InProgress { .. } | Self::Left { .. } => None,
         }
     }
 }
@@ -237,10 +243,23 @@ impl fmt::Display for MessageLocation {
                 write!(f, ": {}", info.reason)?;
                 write_obstacle(f, obstacle.as_ref())
             }
-            Self::AtReplica { replica, deferred } => match deferred {
-                Some(info) => write!(f, "deferred at replica {replica}: {}", info.reason),
-                None => write!(f, "queued at replica {replica}"),
-            },
+            Self::AtReplica {
+                replica,
+                deferred: None,
+                ..
+            } => write!(f, "queued at replica {replica}"),
+            Self::AtReplica {
+                replica,
+                deferred: Some(info),
+                until,
+                ..
+            } => {
+                write!(f, "deferred at replica {replica}")?;
+                if let Some(until) = until {
+                    write!(f, " until {until}")?;
+                }
+                write!(f, ": {}", info.reason)
+            }
             Self::DeadLetter { id, info } => {
                 write!(
                     f,

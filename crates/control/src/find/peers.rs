@@ -1,16 +1,23 @@
-//! Searching the messages that wait at other replicas.
+//! Searching the messages that wait in a shared queue.
+//!
+//! A replica reads its own waiting messages from the database too. So each replica finds the same
+//! messages in the same order, and can continue the search of another one.
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use bridge_core::{PeerQueues, ReadLimit, Seq, StoreError, StoredEntry, View};
+use bridge_core::{BindingKey, PeerQueues, ReadLimit, Seq, StoreError, StoredEntry, View};
+use tokio::time::timeout;
 
 use super::cursor::{SearchProgress, WaitingPosition};
 use super::{MessageFilter, MessageLocation, READ_LIMIT, SearchBatch, TIME_BUDGET, VIEWS};
 use crate::{Control, ControlError, ControlShared, EntryId};
 
+/// How long a search waits until the database knows the latest deliveries of this replica.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
+
 impl Control {
-    /// Lets searches also find the messages that wait at other replicas. Only the first call has an
+    /// Lets searches and deletes read the messages of all replicas. Only the first call has an
     /// effect.
     pub fn search_peers(&self, peers: Arc<dyn PeerQueues>) {
         if let Ok(shared) = self.running() {
@@ -26,8 +33,20 @@ impl ControlShared {
         &self,
         id: &EntryId,
     ) -> Result<Option<StoredEntry>, StoreError> {
-        let Some(peers) = self.peers.get().filter(|_| !self.runtime.is_delivering) else {
+        if self.peers.get().is_none() || self.runtime.is_delivering {
             return self.entry_in(View::DeadLetters, id).await;
+        }
+        let entry = self.entry_at_peers(id).await?;
+        Ok(entry.filter(|entry| entry.dead_letter.is_some()))
+    }
+
+    /// The entry with this id, if another replica has it.
+    pub(crate) async fn entry_at_peers(
+        &self,
+        id: &EntryId,
+    ) -> Result<Option<StoredEntry>, StoreError> {
+        let Some(peers) = self.peers.get() else {
+            return Ok(None);
         };
         let one = ReadLimit {
             entries: 1,
@@ -35,11 +54,30 @@ impl ControlShared {
         };
         let mut entries = peers.read(id.seq, one).await?.entries.into_iter();
         let found = entries.find(|(stored, entry)| {
-            self.runtime.name_of(stored) == id.binding && entry.seq == id.seq
+            self.runtime.name_of(stored) == id.binding && id.may_name(entry)
         });
-        Ok(found
-            .map(|(_, entry)| entry)
-            .filter(|entry| entry.dead_letter.is_some()))
+        Ok(found.map(|(_, entry)| entry))
+    }
+
+    /// Where an entry of the shared queue is.
+    pub(crate) fn location_at_peers(
+        &self,
+        binding: &BindingKey,
+        entry: StoredEntry,
+    ) -> MessageLocation {
+        let id = EntryId::of(binding, &entry);
+        if let Some(info) = entry.dead_letter {
+            return MessageLocation::DeadLetter { id, info };
+        }
+        let served = self.runtime.topology.binding(binding);
+        let window = served.map(|binding| binding.config().spec.deferral.window);
+        let until = entry.deferred.as_ref().zip(window);
+        MessageLocation::AtReplica {
+            entry: id,
+            until: until.map(|(info, window)| info.first_refusal.after(window)),
+            replica: entry.replica.unwrap_or_default(),
+            deferred: entry.deferred,
+        }
     }
 
     /// Adds to `batch`. Sets its `next` if the batch is full or the time is over before the end.
@@ -50,7 +88,11 @@ impl ControlShared {
         from: &SearchProgress<WaitingPosition>,
         batch: &mut SearchBatch<WaitingPosition>,
     ) -> Result<(), ControlError> {
-        let is_wanted = VIEWS.into_iter().any(|view| filter.includes_view(view));
+        // A running replica reads the dead letters from its store.
+        let is_read_here = |view| view != View::DeadLetters || !self.runtime.is_delivering;
+        let is_wanted = VIEWS
+            .into_iter()
+            .any(|view| is_read_here(view) && filter.includes_view(view));
         let Some(peers) = self.peers.get().filter(|_| is_wanted) else {
             return Ok(());
         };
@@ -58,13 +100,17 @@ impl ControlShared {
             SearchProgress::After(WaitingPosition::Peer(seq, binding)) => (*seq, binding.as_ref()),
             _ => (Seq::new(0), None),
         };
+        if self.runtime.is_delivering {
+            // If this fails, the search shows messages as queued that were delivered a moment ago.
+            drop(timeout(FLUSH_TIMEOUT, self.runtime.store.flush()).await);
+        }
         let (mut next, began) = (Some(reached.0), Instant::now());
         while let Some(seq) = next {
             if batch.found.len() >= most || began.elapsed() >= TIME_BUDGET {
                 batch.next = SearchProgress::After(WaitingPosition::Peer(seq, None));
                 break;
             }
-            let page = peers.read(seq, READ_LIMIT).await?;
+            let page = peers.read_all(seq, READ_LIMIT).await?;
             next = page.next;
             let mut entries = page.entries;
             for (binding, _) in &mut entries {
@@ -83,7 +129,7 @@ impl ControlShared {
                 {
                     continue;
                 }
-                let Ok(stored) = &entry.message else {
+                let Ok(stored) = &entry.message.clone() else {
                     batch.damaged += 1;
                     continue;
                 };
@@ -93,17 +139,7 @@ impl ControlShared {
                     continue;
                 }
                 let seq = entry.seq;
-                let place = match entry.dead_letter {
-                    Some(info) => {
-                        let binding = binding.clone();
-                        let id = EntryId { binding, seq };
-                        MessageLocation::DeadLetter { id, info }
-                    }
-                    None => MessageLocation::AtReplica {
-                        replica: entry.replica.unwrap_or_default(),
-                        deferred: entry.deferred,
-                    },
-                };
+                let place = self.location_at_peers(&binding, entry);
                 let found = self.found(&binding, stored, sent_to, place);
                 let position = WaitingPosition::Peer(seq, Some(binding));
                 batch.found.push((found, position));

@@ -176,7 +176,7 @@ impl ControlShared {
         let Some((seq, binding)) = entry.zip(found.binding.clone()) else {
             return Ok((!filter.names_entries()).then_some(found));
         };
-        let id = EntryId { binding, seq };
+        let id = EntryId::new(&binding, seq, found.id);
         let answer = match trail.store_problem.take() {
             Some(problem) => Err(problem),
             None => {
@@ -240,7 +240,7 @@ fn left(record: TrailRecord) -> FoundMessage {
             took: record.took,
             outcome: record.outcome,
             digest: record.digest,
-            dead_letter: entry.map(|(binding, seq)| EntryId { binding, seq }),
+            dead_letter: entry.map(|(binding, seq)| EntryId::new(&binding, seq, record.id)),
         },
     }
 }

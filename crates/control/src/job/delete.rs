@@ -9,6 +9,10 @@
 //! Whatever leads the job to a message is deleted after that message. So if the job is killed, a
 //! second one with the same selection finds the rest. The job has a thread of its own, because it
 //! reads the archive, and an expression may take milliseconds for each message.
+//!
+//! With a shared queue, only its owner can change a queue. So before the job deletes its own entries,
+//! it lets each other replica run a [part](DeleteRole::Part) of the delete. Then it reads the queues
+//! of all replicas again, and reports what is left.
 
 mod entries;
 mod selection;
@@ -17,7 +21,7 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use bridge_core::{MessageId, StoreError};
+use bridge_core::{BoxFuture, MessageId, StoreError};
 use bridge_trail::{ArchiveQuery, ArchivedMessage, ErasedPart};
 use tokio::runtime::Handle;
 use tokio::task::spawn_blocking;
@@ -42,6 +46,34 @@ pub struct Deletion {
     pub keeps_archive: bool,
     /// Whether the job only counts.
     pub dry_run: bool,
+    /// What the job does about the other replicas.
+    pub role: DeleteRole,
+}
+
+/// The role of a job in a delete that concerns several replicas.
+#[derive(Debug, Clone)]
+pub enum DeleteRole {
+    /// The job does the whole delete, and lets the other replicas do their parts, if there are any.
+    Whole(Option<Arc<dyn PartRunner>>),
+    /// The job deletes only the entries of this replica, and the originals that only these lead to.
+    Part,
+}
+
+/// Lets the other replicas delete the selected messages from their queues.
+pub trait PartRunner: std::fmt::Debug + Send + Sync {
+    /// Runs a part of `job` at one replica after the other. Cancels the running part if `cancelled` is.
+    fn delete(&self, job: JobId, cancelled: CancellationToken) -> BoxFuture<'_, PartResults>;
+}
+
+/// What the parts of a delete have done.
+#[derive(Debug, Clone, Default)]
+pub struct PartResults {
+    /// The sum of their counts.
+    pub deleted: DeletedCounts,
+    /// How many messages they could not delete; at least 1 for each part that has not ended well.
+    pub failed: u64,
+    /// Their notes, each with the name of its replica.
+    pub notes: Vec<String>,
 }
 
 /// What a job has deleted, or would delete. A message counts once for each binding that has it.
@@ -62,6 +94,7 @@ struct DeleteWorker {
     cancelled: CancellationToken,
     observer: Arc<dyn JobObserver>,
     selection: DeleteSelection,
+    role: DeleteRole,
     /// The originals of selected entries that the filter may not find in the archive.
     originals: Originals,
     /// The matches in the archive that lead to entries which this job cannot delete.
@@ -110,6 +143,7 @@ impl Control {
             id: job.id,
             observer: observer.clone(),
             selection: DeleteSelection::new(deletion.filter, !skips_archive),
+            role: deletion.role,
             originals: Originals::default(),
             still_needed: BTreeSet::new(),
         };
@@ -152,34 +186,43 @@ impl ControlShared {
 
 impl DeleteWorker {
     fn run(mut self, dry_run: bool) -> Result<(), ControlError> {
+        if matches!(self.role, DeleteRole::Part) {
+            return self.run_part();
+        }
         // A resend has some originals in memory, and would queue them again.
         if !dry_run && self.wait(self.shared.any_replica_resends())?? {
             return Err(ControlError::DeleteConflict);
         }
         let counts = self.count()?;
-        // The job fails only at its end: another replica may have the queue, or a killed job may have
-        // emptied it without a scrub.
-        let known = self.require_binding();
+        // The job fails only at its end: a killed job may have emptied the queue without a scrub.
+        let known = if counts.waiting > 0 {
+            Ok(())
+        } else {
+            self.require_binding()
+        };
         self.change(|job| job.matched = counts.total());
         if dry_run {
             self.change(|job| (job.deleted, job.done) = (counts, counts.total()));
-            self.count_at_peers()?;
             self.name_remains();
             return known;
         }
         self.erase_originals(false)?;
         // The entries that come from now on may have further originals.
         let erased = std::mem::take(&mut self.originals);
-        // Messages move from other replicas to this one, never back.
-        self.count_at_peers()?;
+        let failed_at_peers = self.delete_at_peers();
+        // A queue may move to this replica or away from it, so the others are read before and after.
+        let left_before = self.count_left_at_peers()?;
         self.delete_entries(&erased)?;
         // Otherwise a kill could bring back entries whose originals are gone, and no delete would find them.
         self.wait(self.shared.runtime.store.flush())??;
+        let left = self.count_left_at_peers()?.max(left_before);
+        let why = "they are still at other replicas, and may be delivered. Run the same delete again later";
+        self.fail("at_other_replica", left.max(failed_at_peers), why);
         // The store is scrubbed also if the archive fails.
         let archive = self.erase_archive();
         let places = self.wait(self.shared.scrub())?;
         let is_resending = self.wait(self.shared.any_replica_resends())??;
-        let why = "another replica has begun a resend; cancel it, and run the same delete there";
+        let why = "another replica has begun or continued a resend; cancel it, and run the same delete again";
         self.fail("resend_running", is_resending.into(), why);
         self.change(|job| {
             let handled = job.done + job.failed.values().sum::<u64>();
@@ -195,6 +238,49 @@ impl DeleteWorker {
         archive.and(places.map(drop)).and(known)
     }
 
+    fn run_part(mut self) -> Result<(), ControlError> {
+        self.count()?;
+        // The whole job has counted these entries too, and has reported the same.
+        self.change(|job| {
+            job.failed.clear();
+            job.notes.clear();
+        });
+        // Only this replica knows which routes its own file lacks.
+        self.require_keys();
+        self.erase_originals(false)?;
+        let erased = std::mem::take(&mut self.originals);
+        self.delete_entries(&erased)?;
+        self.wait(self.shared.runtime.store.flush())??;
+        if self.originals.count() > 0 {
+            self.flush_archive()?;
+            self.erase_originals(false)?;
+        }
+        self.change(|job| job.matched = job.done + job.failed.values().sum::<u64>());
+        Ok(())
+    }
+
+    /// Lets the other replicas run their parts. Returns how many messages they could not delete.
+    fn delete_at_peers(&mut self) -> u64 {
+        let DeleteRole::Whole(Some(peers)) = &self.role else {
+            return 0;
+        };
+        let parts = self
+            .runtime
+            .block_on(peers.delete(self.id, self.cancelled.clone()));
+        self.change(|job| {
+            job.done += parts.deleted.total();
+            job.deleted.waiting += parts.deleted.waiting;
+            job.deleted.dead_letters += parts.deleted.dead_letters;
+            job.deleted.archived += parts.deleted.archived;
+            job.notes.extend(parts.notes);
+        });
+        if parts.failed > 0 {
+            // This replica cannot see from which matches the messages in their memory were made.
+            self.still_needed.extend(&self.selection.matches);
+        }
+        parts.failed
+    }
+
     /// Finds the selected messages, and changes nothing.
     fn count(&mut self) -> Result<DeletedCounts, ControlError> {
         self.wait(self.shared.runtime.refresh_names())??;
@@ -203,10 +289,7 @@ impl DeleteWorker {
         if self.selection.uses_archive {
             self.flush_archive()?;
         }
-        let filter = &self.selection.filter;
-        let has_unknown_keys = filter.which.key.is_some() && self.shared.has_unknown_route(filter);
-        let why = "a route that is not in the file has messages, whose keys may not be known; select them with --text";
-        self.fail("unknown_keys", has_unknown_keys.into(), why);
+        self.require_keys();
         if self.selection.searches_archive() {
             archived = self.search_archive()?;
         }
@@ -222,6 +305,14 @@ impl DeleteWorker {
         );
         archived += self.erase_originals(true)?;
         Ok(DeletedCounts { archived, ..counts })
+    }
+
+    /// Reports that a selection by key may miss the messages of a route that is not in the file.
+    fn require_keys(&self) {
+        let filter = &self.selection.filter;
+        let has_unknown_keys = filter.which.key.is_some() && self.shared.has_unknown_route(filter);
+        let why = "a route that is not in the file has messages, whose keys may not be known; select them with --text";
+        self.fail("unknown_keys", has_unknown_keys.into(), why);
     }
 
     /// Counts the matches in the archive, and gives their ids to the selection.

@@ -89,6 +89,14 @@ impl Control {
             .await
     }
 
+    /// Whether the configuration has `binding`, and another replica sends its messages.
+    pub fn is_on_standby_for(&self, binding: &BindingKey) -> bool {
+        self.running().is_ok_and(|shared| {
+            let binding = shared.runtime.topology.binding(binding);
+            binding.is_some_and(|it| !shared.sends_here(&it.queue_key))
+        })
+    }
+
     /// Continues a resend behind its recorded position.
     ///
     /// # Errors

@@ -53,6 +53,11 @@ impl JobWorker {
     pub(super) async fn run(self) -> JobState {
         let store = &*self.shared.runtime.store;
         let bindings = self.shared.bindings(&self.filter);
+        let bindings = match self.cancelled.run_until_cancelled(bindings).await {
+            Some(Ok(bindings)) => bindings,
+            Some(Err(failure)) => return JobState::Failed(failure.into()),
+            None => return JobState::Cancelled,
+        };
         let progress = |binding: &BindingKey| BindingProgress {
             reader: DeadLetterReader::new(ReadOrder::OldestFirst, binding.clone()),
             pending: VecDeque::new(),
@@ -206,7 +211,7 @@ impl JobWorker {
                 break;
             }
             let change = match self.kind {
-                JobKind::Delete => DeadLetterAction::Delete,
+                JobKind::Delete => DeadLetterAction::Delete { exists: true },
                 JobKind::Redrive => DeadLetterAction::Redrive {
                     message_id: self.shared.new_id(),
                     facts: Some(*facts),

@@ -21,6 +21,7 @@ fn delete(fixture: &Controlled, topic: &str) -> Result<JobStatus, ControlError> 
         about: topic.to_owned(),
         keeps_archive: false,
         dry_run: false,
+        role: bridge_control::DeleteRole::Whole(None),
     };
     fixture.control().delete_messages(deletion, Arc::new(()))
 }

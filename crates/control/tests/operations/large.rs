@@ -142,7 +142,7 @@ async fn a_page_of_a_million_dead_letters_takes_less_than_50_ms() {
     let mut worst = Duration::ZERO;
     for (what, filter) in filters {
         let (mut times, mut entries) = (Vec::new(), 0);
-        let mut cursor = (what == MIDDLE).then(|| "route~b1~750000~0".parse().unwrap());
+        let mut cursor = (what == MIDDLE).then(|| "route~b1~750000~00000000~0".parse().unwrap());
         let mut total = MatchCount::AtLeast(0);
         for _ in 0..50 {
             let began = Instant::now();

@@ -61,10 +61,11 @@ async fn filled(fixture: &Controlled, count: u64) -> Vec<Known> {
                 attempts: 1,
             }),
         };
+        let message = stored.id;
         let put = fixture.store.put(Arc::new(stored), vec![destination]);
         let seq = put.await.unwrap();
         known.push(Known {
-            id: EntryId { binding, seq },
+            id: EntryId::new(&binding, seq, message),
             reason,
             at,
             topic,
@@ -255,7 +256,11 @@ async fn a_page_has_no_more_entries_than_were_asked_for_when_none_can_be_read() 
                 break;
             }
         }
-        let expected = known.iter().rev().map(|known| &known.id);
-        assert!(found.iter().eq(expected), "{filter:?}");
+        // The tag is in the message, which cannot be read.
+        let expected = known.iter().rev().map(|known| EntryId {
+            tag: 0,
+            ..known.id.clone()
+        });
+        assert!(found.into_iter().eq(expected), "{filter:?}");
     }
 }

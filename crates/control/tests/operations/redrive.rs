@@ -316,6 +316,7 @@ async fn i22_what_a_removed_binding_left_is_listed_kept_and_can_be_deleted() {
     let nothing = EntryId {
         binding: BindingKey::new(name("strange"), name("b1")),
         seq: Seq::new(1),
+        tag: 1,
     };
     let result = control
         .redrive(Selection::Ids(vec![nothing]), NOW)

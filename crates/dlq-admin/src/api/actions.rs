@@ -11,7 +11,7 @@ use bridge_trail::{GapCause, OperatorAction, Trail};
 use super::messages::hints;
 use super::selection::read;
 use crate::app::AppState;
-use crate::auth::Principal;
+use crate::auth::{PASSED_ON, Principal};
 use crate::problem::{Problem, ProblemDetails};
 use crate::request::{Json, Query, count, instant};
 use crate::types::{ActionPage, ActionQuery, ActionView, MAX_PAGE_SIZE};
@@ -105,15 +105,19 @@ fn gaps(
 impl ActionQuery {
     fn matches(&self, action: &OperatorAction) -> bool {
         let is = |asked: &Option<String>, value: &str| asked.as_ref().is_none_or(|it| it == value);
-        let concerns =
-            |entry: &String| action.what == *entry || action.groups_of(entry).next().is_some();
+        let concerns = |entry: &String| {
+            let is_named = |id| action.groups_of(&id).next().is_some();
+            action.what == *entry || entry.parse().is_ok_and(is_named)
+        };
         // The command line and the page show the name with this remark.
         let offline = self
             .who
             .as_ref()
             .and_then(|who| who.strip_suffix(" (offline)"));
-        (is(&self.who, &action.actor.name)
-            || (action.actor.offline && offline == Some(action.actor.name.as_str())))
+        let name = &action.actor.name;
+        (is(&self.who, name)
+            || is(&self.who, name.trim_end_matches(PASSED_ON))
+            || (action.actor.offline && offline == Some(name.as_str())))
             && is(&self.action, &action.action)
             && is(&self.id, &action.id)
             && self.entry.as_ref().is_none_or(concerns)
@@ -123,12 +127,10 @@ impl ActionQuery {
 fn view(action: OperatorAction, with_entries: bool) -> ActionView {
     let mut entries = BTreeMap::<_, Vec<_>>::new();
     for group in action.entries.iter().filter(|_| with_entries) {
-        let ids = group.numbers.iter();
-        let ids = ids.map(|number| format!("{}~{number}", group.binding));
         entries
             .entry(group.outcome.clone())
             .or_default()
-            .extend(ids);
+            .extend(group.ids());
     }
     ActionView {
         id: action.id,

@@ -118,7 +118,7 @@ pub(crate) async fn groups(
 #[utoipa::path(
     get, path = "/api/v1/dead-letters/{id}", tag = "dead letters", operation_id = "show",
     params(("id" = String, Path, description = "The `id` from a list",
-            example = "telemetry~cloud~4711")),
+            example = "telemetry~cloud~4711~9c1f03ab")),
     responses(
         (status = 200, description = "The dead letter", body = DeadLetterDetail),
         (status = "default", description = "An error", body = ProblemDetails,
@@ -134,12 +134,12 @@ pub(crate) async fn show(
     query.end()?;
     let id: EntryId = id
         .parse()
-        .map_err(|_| Problem::not_found("there is no such dead letter: this is not a valid id"))?;
+        .map_err(|why| Problem::not_found(format!("there is no such dead letter: {why}")))?;
     let mut act = app.audit(&who, "read", &id).begin().await?;
     let found = app.control.get(&id).await.map_err(Problem::from);
     let found = found.and_then(|found| {
         found.ok_or_else(|| {
-            Problem::not_found("there is no such dead letter; it may have been redriven or deleted")
+            Problem::not_found("there is no such dead letter; it may have been redriven or deleted, or its id is of another store")
         })
     });
     act.ended(if found.is_ok() {

@@ -1,13 +1,16 @@
 //! Deletes messages from queues, dead letters and the archive.
 
+pub(crate) mod parts;
+
 use std::future::ready;
 use std::sync::Arc;
 
 use axum::extract::{Request, State};
 use axum::response::Response;
-use bridge_control::{Deletion, MessageState};
+use bridge_control::{DeleteRole, Deletion, MessageState};
 use bridge_core::BindingKey;
 
+use self::parts::{DeleteParts, PartRequest};
 use super::jobs::{JobAudit, accepted};
 use super::queues::require_unused_by_others;
 use super::selection::invalid;
@@ -19,8 +22,8 @@ use crate::types::{DeleteMessagesRequest, JobView, MessageQuery};
 
 /// Delete messages from queues, dead letters and the archive, and remove their payloads from the store.
 ///
-/// The job counts first. Its `notes` name what remains. If replicas share their queue, it only counts
-/// the messages that wait at the others.
+/// The job counts first. Its `notes` name what remains. If replicas share their queue, it deletes the
+/// messages of all of them.
 #[utoipa::path(
     post, path = "/api/v1/messages/delete", tag = "jobs", operation_id = "delete_messages",
     request_body = DeleteMessagesRequest,
@@ -38,7 +41,8 @@ pub(crate) async fn delete(
 ) -> Result<Response, Problem> {
     query.end()?;
     let input: DeleteMessagesRequest = request::json(request).await?;
-    let filter = input.filter.validate(app.clock.wall(), &app.control)?;
+    let now = app.clock.wall();
+    let filter = input.filter.validate(now, &app.control)?;
     if !matches!(
         filter.state,
         None | Some(MessageState::Queued | MessageState::Deferred | MessageState::DeadLetter)
@@ -64,7 +68,17 @@ pub(crate) async fn delete(
     // A dry run says which messages match, so it is a search.
     let action = if input.dry_run { "search" } else { "delete" };
     let (record, control) = (app.audit(&who, action, &about), app.control.clone());
+    let parts = DeleteParts {
+        app: app.clone(),
+        who,
+        request: PartRequest {
+            request: input.clone(),
+            at: now.as_millis(),
+            about: about.clone(),
+        },
+    };
     let deletion = Deletion {
+        role: DeleteRole::Whole(app.mailbox.as_ref().map(|_| Arc::new(parts) as _)),
         filter,
         about,
         keeps_archive: input.keep_archive,

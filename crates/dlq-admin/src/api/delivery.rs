@@ -6,10 +6,12 @@ use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use bridge_control::{ControlError, InjectTarget, RedriveVerdict};
 use bridge_core::{
-    BindingKey, Message, PayloadFormat, Properties, QoS, ReconnectOutcome, RetainedError, Topic,
+    BindingKey, Message, Name, PayloadFormat, Properties, QoS, ReconnectOutcome, RetainedError,
+    Topic,
 };
 use data_encoding::BASE64;
 
+use super::replicas::refresh_others;
 use crate::app::AppState;
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
@@ -19,14 +21,19 @@ use crate::types::{
     ResyncResponse,
 };
 
+/// The outcome of a pause or a resume while the store fails.
+const NOT_SAVED_YET: &str = "this process has followed the order, but the store has not saved this; when the store \
+                             works again, the order is saved and other replicas follow. A restart before then undoes it";
+
 /// Pause a binding: new messages wait in its queue. Only a resume ends the pause, not a restart.
-/// If replicas share their queue, it holds in all of them.
+/// If replicas share their queue, the call returns when all of them have paused the binding.
 #[utoipa::path(
     post, path = "/api/v1/bindings/{route}/{binding}/pause", tag = "delivery",
     operation_id = "pause",
     params(("route" = String, Path), ("binding" = String, Path)),
     responses(
         (status = 200, description = "The binding is paused", body = PauseResponse),
+        (status = 207, description = "A replica has not confirmed this", body = PauseResponse),
         (status = "default", description = "An error", body = ProblemDetails,
          content_type = "application/problem+json"),
     ),
@@ -36,7 +43,7 @@ pub(crate) async fn pause(
     who: Principal,
     Path(path): Path<(String, String)>,
     query: Query,
-) -> Result<Json<PauseResponse>, Problem> {
+) -> Result<Response, Problem> {
     query.end()?;
     set(&app, &who, &path, true).await
 }
@@ -48,6 +55,7 @@ pub(crate) async fn pause(
     params(("route" = String, Path), ("binding" = String, Path)),
     responses(
         (status = 200, description = "The binding is not paused", body = PauseResponse),
+        (status = 207, description = "A replica has not confirmed this", body = PauseResponse),
         (status = "default", description = "An error", body = ProblemDetails,
          content_type = "application/problem+json"),
     ),
@@ -57,7 +65,7 @@ pub(crate) async fn resume(
     who: Principal,
     Path(path): Path<(String, String)>,
     query: Query,
-) -> Result<Json<PauseResponse>, Problem> {
+) -> Result<Response, Problem> {
     query.end()?;
     set(&app, &who, &path, false).await
 }
@@ -67,7 +75,7 @@ async fn set(
     who: &Principal,
     (route, binding): &(String, String),
     paused: bool,
-) -> Result<Json<PauseResponse>, Problem> {
+) -> Result<Response, Problem> {
     let key = match (name(route), name(binding)) {
         (Ok(route), Ok(binding)) => BindingKey::new(route, binding),
         _ => return Err(ControlError::NoSuchBinding.into()),
@@ -86,6 +94,11 @@ async fn set(
             recorded.map(|()| changed)
         };
         let changed = changed.await.map_err(|error| {
+            if let ControlError::NotRecorded(why) = &error {
+                tracing::error!(event = "call_store_failed", error = %why, "the store failed on a call");
+                act.ended(NOT_SAVED_YET);
+                return Problem::new(ProblemKind::StoreUnavailable, NOT_SAVED_YET);
+            }
             act.ended(&error);
             Problem::from(error)
         })?;
@@ -93,12 +106,16 @@ async fn set(
         Ok(changed)
     });
     let changed = changed.await?;
-    Ok(Json(PauseResponse {
+    let unconfirmed = refresh_others(app, who).await?;
+    let status = batch_status(unconfirmed.is_empty());
+    let answer = PauseResponse {
         route: key.route.to_string(),
         binding: key.binding.to_string(),
         paused,
         changed,
-    }))
+        unconfirmed,
+    };
+    Ok((status, Json(answer)).into_response())
 }
 
 /// Let a session that is not connected try again now, without waiting for the end of its back-off.
@@ -170,6 +187,7 @@ pub(crate) async fn resync(
 ) -> Result<Json<ResyncResponse>, Problem> {
     query.end()?;
     let route = name(&route).map_err(|_| ControlError::NoSuchRoute)?;
+    require_active(&app, &route)?;
     let (record, control) = (app.audit(&who, "resync", &route), app.control.clone());
     let on_standby = app.bridge.lease().is_some_and(|lease| !lease.active);
     let response = app.spawn_change(async move {
@@ -238,6 +256,7 @@ pub(crate) async fn inject(
         None => InjectTarget::Pipeline,
     };
     let message = input.message()?;
+    require_active(&app, &route)?;
     let topic = message.topic.as_str();
     let what = match &target {
         InjectTarget::Pipeline => format!("{route} topic={topic:?}"),
@@ -271,6 +290,14 @@ pub(crate) async fn inject(
         bindings: injected.bindings.into_iter().map(at).collect(),
     };
     Ok((batch_status(succeeded), Json(answer)).into_response())
+}
+
+/// With a shared queue, a standby leaves the calls for `route` to the active replica.
+fn require_active(app: &AppState, route: &Name) -> Result<(), Problem> {
+    if app.has_shared_queue() && !app.control.serves(route) {
+        return Err(Problem::on_standby());
+    }
+    Ok(())
 }
 
 /// Whether the verdict means that the message was refused or dropped. A deferred message was refused

@@ -14,37 +14,69 @@ use bridge_control::{
 use parking_lot::{Mutex, MutexGuard};
 use tracing::error;
 
+use crate::api::replicas::ask_others;
 use crate::api::selection::FilterDisplay;
 use crate::app::AppState;
 use crate::audit::{AuditGuard, AuditRecord};
 use crate::auth::Principal;
-use crate::problem::{Problem, ProblemDetails, ProblemKind};
+use crate::mailbox::ForwardedResponse;
+use crate::problem::{Elsewhere, Problem, ProblemDetails, ProblemKind};
 use crate::request::{Json, Path, Query};
-use crate::types::{DeletedView, HeldUpView, JobOutcomesView, JobView, List};
+use crate::types::{DeletedView, HeldUpView, JobList, JobOutcomesView, JobView};
+
+/// The most jobs in a list.
+const MAX_LISTED: usize = 100;
 
 /// Writes what a job does to the audit log.
 #[derive(Debug)]
 pub(super) struct JobAudit(Mutex<AuditGuard>);
 
-/// List the latest jobs, the newest first. After a restart of the bridge, the list has only the resends that continue.
+/// List the latest jobs, the newest first. A job is listed until the process that has run it ends; a resend
+/// then continues.
 #[utoipa::path(
     get, path = "/api/v1/jobs", tag = "jobs", operation_id = "jobs",
     responses(
-        (status = 200, description = "The latest 100 jobs", body = List<JobView>),
+        (status = 200, description = "The latest 100 jobs", body = JobList),
         (status = "default", description = "An error", body = ProblemDetails,
          content_type = "application/problem+json"),
     ),
 )]
 pub(crate) async fn list(
     State(app): State<Arc<AppState>>,
-    _: Principal,
+    who: Principal,
     query: Query,
-) -> Result<Json<List<JobView>>, Problem> {
+) -> Result<Json<JobList>, Problem> {
     query.end()?;
-    let jobs = app.control.jobs()?;
-    Ok(Json(List {
-        items: jobs.into_iter().map(Into::into).collect(),
-    }))
+    let items = app.control.jobs()?.into_iter().map(Into::into).collect();
+    let mut list = JobList {
+        items,
+        gaps: Vec::new(),
+    };
+    if app.has_shared_queue() && !who.is_forwarded {
+        add_jobs_of_others(&app, &who, &mut list).await;
+    }
+    Ok(Json(list))
+}
+
+async fn add_jobs_of_others(app: &AppState, who: &Principal, list: &mut JobList) {
+    let request = app.forwarded(who, "GET", "/api/v1/jobs");
+    let Ok(others) = ask_others(app, &request, |_| false).await else {
+        let gap = "the jobs of other replicas are missing, because the database does not answer";
+        return list.gaps.push(gap.to_owned());
+    };
+    for (replica, state) in others {
+        match state.answer().and_then(ForwardedResponse::json::<JobList>) {
+            Some(other) => list.items.extend(other.items),
+            None => list.gaps.push(format!(
+                "the jobs of replica {replica} are missing, because it does not answer"
+            )),
+        }
+    }
+    // An id begins with its time. A resend that has moved is `interrupted` at its former replica.
+    let key = |job: &JobView| (job.id.clone(), job.state != "interrupted");
+    list.items.sort_by_key(|job| std::cmp::Reverse(key(job)));
+    list.items.dedup_by(|later, first| later.id == first.id);
+    list.items.truncate(MAX_LISTED);
 }
 
 /// Show one job and its progress.
@@ -62,10 +94,16 @@ pub(crate) async fn show(
     _: Principal,
     Path(id): Path<String>,
     query: Query,
-) -> Result<Json<JobView>, Problem> {
+) -> Result<Response, Problem> {
     query.end()?;
     let job = app.control.job(parse(&id)?)?;
-    Ok(Json(job.ok_or_else(unknown)?.into()))
+    let job = job.ok_or_else(|| unknown().elsewhere())?;
+    let may_have_moved = job.state == JobState::Interrupted;
+    let mut response = Json(JobView::from(job)).into_response();
+    if may_have_moved {
+        response.extensions_mut().insert(Elsewhere);
+    }
+    Ok(response)
 }
 
 /// Cancel a job. What it has already done is not undone.
@@ -86,6 +124,13 @@ pub(crate) async fn cancel(
 ) -> Result<Json<JobView>, Problem> {
     query.end()?;
     let id = parse(&id)?;
+    if app.has_shared_queue() {
+        match app.control.job(id)?.map(|job| job.state) {
+            None => return Err(unknown().elsewhere()),
+            Some(JobState::Interrupted) => return Err(Problem::on_standby()),
+            Some(_) => {}
+        }
+    }
     let record = app.audit(&who, "cancel", format!("job {id}"));
     let mut act = record.begin().await?;
     match app.control.cancel_job(id) {
@@ -202,7 +247,7 @@ fn parse(id: &str) -> Result<JobId, Problem> {
 }
 
 fn unknown() -> Problem {
-    Problem::not_found("there is no such job; a restart of the bridge clears the list of jobs")
+    Problem::not_found("there is no such job; a bridge forgets its jobs when its process ends")
 }
 
 impl From<JobStatus> for JobView {

@@ -33,7 +33,7 @@ pub(crate) struct LoginResponse {
     /// What the client may do.
     role: AccessRole,
     /// The name, and how the client has logged in.
-    #[schema(example = "alice (page session 3 of token 9f86d0)")]
+    #[schema(example = "alice (page session 9c1f03ab of token 9f86d0)")]
     who: String,
     /// Whether the client can only read.
     read_only: bool,
@@ -69,7 +69,7 @@ pub(crate) async fn show(who: Principal, query: Query) -> Result<Json<LoginRespo
     post, path = "/api/v1/session", tag = "session", operation_id = "log_in",
     request_body = LoginRequest,
     responses(
-        (status = 200, description = "The session is open; `Set-Cookie` contains its id",
+        (status = 200, description = "The session is open; `Set-Cookie` has its cookie",
          body = LoginResponse),
         (status = "default", description = "An error", body = ProblemDetails,
          content_type = "application/problem+json"),
@@ -121,6 +121,8 @@ pub(crate) async fn close(
 ) -> Result<Response, Problem> {
     query.end()?;
     let cookie = app.auth.log_out(&headers, *who.peer());
+    // A replica that does not answer now learns of the logout when it reads the database again.
+    drop(super::replicas::refresh_others(&app, &who).await);
     info!(target: "audit", event = "logout", who = %who, peer = %who.peer().address.ip());
     Ok((StatusCode::NO_CONTENT, [(header::SET_COOKIE, cookie)]).into_response())
 }

@@ -18,7 +18,8 @@ use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{self, Json, Path, Query, batch_status, count};
 use crate::types::{
-    GiveUpResponse, MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery, TryResponse,
+    GiveUpResponse, MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery, MessageView,
+    TryResponse,
 };
 
 /// The default size of a page.
@@ -104,6 +105,7 @@ pub(crate) async fn list(
             item.whereabouts = whereabouts;
         }
     }
+    add_obstacles(&app, &mut page.items);
     if !who.reads_content() {
         // A key is a part of the content, and a short payload can be guessed from its digest.
         for item in &mut page.items {
@@ -117,7 +119,7 @@ pub(crate) async fn list(
 #[utoipa::path(
     get, path = "/api/v1/messages/{entry}", tag = "messages", operation_id = "show_message",
     params(("entry" = String, Path, description = "The `entry` from a search",
-            example = "telemetry~cloud~4711")),
+            example = "telemetry~cloud~4711~9c1f03ab")),
     responses(
         (status = 200, description = "The message", body = MessageDetail),
         (status = "default", description = "An error", body = ProblemDetails,
@@ -178,6 +180,7 @@ pub(crate) async fn try_now(
         .unwrap_or(Duration::from_secs(5));
     query.end()?;
     let id = entry(&id)?;
+    require_here(&app, &id).await?;
     let mut act = app.audit(&who, "try", &id).begin().await?;
     let verdict = app.control.try_now(&id, wait).await;
     let verdict = match verdict.map_err(Problem::from) {
@@ -225,6 +228,7 @@ pub(crate) async fn give_up(
 ) -> Result<Response, Problem> {
     query.end()?;
     let id = entry(&id)?;
+    require_here(&app, &id).await?;
     let record = app.audit(&who, "give-up", &id);
     let control = app.control.clone();
     let letter = id.clone();
@@ -275,14 +279,46 @@ fn shown(page: &FoundPage) -> String {
 }
 
 fn entry(text: &str) -> Result<EntryId, Problem> {
-    text.parse().map_err(|_| {
-        Problem::not_found("no message with this id waits here: use the `entry` from a search")
-    })
+    text.parse()
+        .map_err(|why| Problem::not_found(format!("no message with this id waits here: {why}")))
+}
+
+/// With a shared queue, only the replica at which a message waits can act on it.
+async fn require_here(app: &AppState, id: &EntryId) -> Result<(), Problem> {
+    if app.has_shared_queue() && !app.control.waits_here(id).await? {
+        return Err(not_found(app, id).await.elsewhere());
+    }
+    Ok(())
+}
+
+/// Says for the messages of a shared queue what delays them at their replicas.
+fn add_obstacles(app: &AppState, items: &mut [MessageView]) {
+    if !app.has_shared_queue() {
+        return;
+    }
+    let (own, described) = (app.control.obstacles(), app.bridge.described());
+    let others = app.others.lock();
+    for item in items {
+        let obstacles = match &item.replica {
+            Some(_) if item.replica == described.replica => Some(&own),
+            Some(replica) => others.obstacles.get(replica),
+            None => None,
+        };
+        let binding = item.route.iter().zip(&item.binding);
+        let binding: String = binding
+            .map(|(route, binding)| [route, "/", binding].concat())
+            .collect();
+        if let Some(obstacle) = obstacles.and_then(|it| it.get(&binding)) {
+            item.whereabouts = format!("{}; {obstacle}", item.whereabouts);
+        }
+    }
 }
 
 async fn not_found(app: &AppState, id: &EntryId) -> Problem {
     Problem::not_found(match app.control.get(id).await {
         Ok(Some(_)) => "it is a dead letter, which `mqtt-bridge dead-letters` can show and redrive",
-        _ => "the message no longer waits there; search again to see what became of it",
+        _ => {
+            "the message no longer waits there, or its id belongs to another store; search again to see what became of it"
+        }
     })
 }

@@ -45,6 +45,9 @@ pub(crate) async fn reassign(
         let detail = "the configuration has no such binding; write it as route/binding";
         Problem::new(ProblemKind::Invalid, detail).field("to")
     })?;
+    if app.has_shared_queue() && app.control.lacks_queue(&from) {
+        return Err(Problem::from(ControlError::NoSuchQueue).elsewhere());
+    }
     let record = app.audit(&who, "reassign", format!("queue {from} to {to}"));
     let control = app.control.clone();
     let moved = app.spawn_change(async move {

@@ -9,16 +9,20 @@ use axum::http::StatusCode;
 use bridge_control::ControlError;
 use bridge_core::{PeerReplica, Replicas, SourceState, StoreError, Timestamp};
 use bridge_runtime::RuntimeStatus;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 
 use super::state;
 use crate::app::{AppState, MemberReport, OtherReplicas, POLL_INTERVAL};
 use crate::auth::Principal;
+use crate::mailbox::{CallState, ForwardedRequest, ForwardedResponse};
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{Json, Query};
 use crate::types::{ConditionView, LeaveView, List, ReplicaRole, ReplicaView};
 
+/// The path at which a replica reads the pauses and the logouts at once. Only other replicas reach it.
+pub(crate) const REFRESH: &str = "/replica/refresh";
 /// How long a call waits to learn of the other replicas.
 const REPLICAS_TIMEOUT: Duration = Duration::from_secs(5);
 /// A replica that has shown nothing for this long may have ended. Its role is [`ReplicaRole::Silent`].
@@ -29,6 +33,8 @@ pub(crate) async fn synchronize(app: &AppState) {
     let Some(replicas) = app.bridge.replicas() else {
         return std::future::pending().await;
     };
+    // The other replicas can see this one only from then on, and should do so before it gets a call.
+    app.until_stores_are_open().await;
     let mut ticks = interval(POLL_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
@@ -37,6 +43,7 @@ pub(crate) async fn synchronize(app: &AppState) {
             // While the database is unavailable, all that is known of the other replicas is out of date.
             let mut others = app.others.lock();
             others.conditions.clear();
+            others.obstacles.clear();
             for view in &mut others.views {
                 view.role = Some(ReplicaRole::Silent);
             }
@@ -55,14 +62,51 @@ pub(super) async fn synchronize_now(app: &AppState) -> Result<(), ControlError> 
     answer.map_err(ControlError::Store)
 }
 
-fn role(app: &AppState, status: &RuntimeStatus) -> ReplicaRole {
-    match (&status.leave, app.bridge.lease()) {
-        (Some(remaining), _) if remaining.is_empty() => ReplicaRole::Left,
-        (Some(_), _) => ReplicaRole::Leaving,
-        (None, Some(lease)) if lease.active => ReplicaRole::Active,
-        (None, Some(_)) => ReplicaRole::Standby,
-        (None, None) => ReplicaRole::Member,
+/// Sends `request` to all other replicas. Returns the name of each, and how far it has come. See
+/// [`Mailbox::ask`](crate::mailbox::Mailbox::ask).
+pub(crate) async fn ask_others(
+    app: &AppState,
+    request: &ForwardedRequest,
+    is_enough: fn(&ForwardedResponse) -> bool,
+) -> Result<Vec<(String, CallState)>, ControlError> {
+    if !app.has_shared_queue() {
+        return Ok(Vec::new());
     }
+    synchronize_now(app).await?;
+    let others = app.others.lock().views.clone();
+    let states = app.ask(&others, request, is_enough).await;
+    Ok(others.into_iter().map(|it| it.name).zip(states).collect())
+}
+
+/// Lets the other replicas read the pauses and the logouts now. Returns the names of those that have not
+/// confirmed this.
+pub(super) async fn refresh_others(
+    app: &AppState,
+    who: &Principal,
+) -> Result<Vec<String>, ControlError> {
+    let request = app.forwarded(who, "POST", REFRESH);
+    let mut others = ask_others(app, &request, |_| false).await?;
+    // After a crash, the old process of a replica is listed beside its new one for a while.
+    let has_confirmed = |(_, state): &(String, CallState)| {
+        state.answer().is_some_and(ForwardedResponse::is_success)
+    };
+    let confirmed = others
+        .iter()
+        .filter(|it| has_confirmed(it))
+        .map(|(name, _)| name.clone());
+    let running: Vec<_> = confirmed
+        .chain(app.bridge.described().replica.clone())
+        .collect();
+    others.retain(|(name, _)| !running.contains(name));
+    Ok(others.into_iter().map(|(name, _)| name).collect())
+}
+
+/// Follows the pauses. The logouts were in the document with this call.
+pub(crate) async fn refresh(State(app): State<Arc<AppState>>) -> Result<StatusCode, Problem> {
+    app.control.follow_pauses().await?;
+    // The caller shows the states of the bindings next. If this fails, it shows older ones.
+    drop(synchronize_now(&app).await);
+    Ok(StatusCode::NO_CONTENT)
 }
 
 /// Whether this replica is in a `$share` group, and all its sources have granted their subscriptions.
@@ -80,7 +124,11 @@ async fn synchronize_once(app: &AppState, replicas: &dyn Replicas) -> Result<(),
     };
     let conditions: Vec<ConditionView> = status.conditions.iter().map(Into::into).collect();
     let shown = json!({
-        "role": role(app, &status),
+        "process_id": app.mailbox.as_ref().map(|mailbox| &mailbox.process_id),
+        "alarms": state::alarms(app),
+        "removed_bindings": state::removed_bindings(&status),
+        "obstacles": app.control.obstacles(),
+        "role": state::role(app, &status),
         "stays": !may_leave && status.leave.is_none() && is_subscribed_member(app, &status),
         "bindings": state::views(app, &status),
         "conditions": conditions,
@@ -100,12 +148,22 @@ fn add_replica(others: &mut OtherReplicas, peer: PeerReplica, now: Timestamp) {
     let mut shown: Value = serde_json::from_str(&peer.shown).unwrap_or_default();
     let mut take = |field| shown.get_mut(field).map(Value::take);
     let (bindings, conditions) = (take("bindings"), take("conditions").unwrap_or_default());
+    let process_id = parse(take("process_id"));
+    others
+        .removed_bindings
+        .append(&mut parse(take("removed_bindings")));
     let role = if peer.age < MAX_SILENCE {
+        let (mut alarms, raised): (_, usize) = parse(take("alarms"));
+        others.alarms.append(&mut alarms);
+        others.alarms_raised = others.alarms_raised.saturating_add(raised);
+        others
+            .obstacles
+            .insert(peer.name.clone(), parse(take("obstacles")));
         others.reports.push(MemberReport {
             stays: take("stays") == Some(Value::Bool(true)),
             age: peer.age,
         });
-        take("role").and_then(|role| serde_json::from_value(role).ok())
+        parse(take("role"))
     } else {
         Some(ReplicaRole::Silent)
     };
@@ -126,7 +184,15 @@ fn add_replica(others: &mut OtherReplicas, peer: PeerReplica, now: Timestamp) {
         is_self: false,
         seen: Timestamp::from_millis(now.as_millis().saturating_sub(age)).to_string(),
         bindings: bindings.unwrap_or_default(),
+        process_id,
     });
+}
+
+/// Reads a field of a report. A replica with another version may not have it, or have it in another form.
+fn parse<T: DeserializeOwned + Default>(field: Option<Value>) -> T {
+    field
+        .and_then(|it| serde_json::from_value(it).ok())
+        .unwrap_or_default()
 }
 
 /// List the other replicas that share their store with this one, with their roles and their
@@ -148,14 +214,15 @@ pub(crate) async fn list(
     let all = query.take("all", crate::request::boolean)? == Some(true);
     query.end()?;
     let mut items = app.others.lock().views.clone();
-    if let Some(replicas) = app.bridge.replicas().filter(|_| all) {
+    if all && app.has_shared_queue() {
         let status = state::status(&app)?;
         items.push(ReplicaView {
-            name: replicas.instance().to_owned(),
-            role: Some(role(&app, &status)),
+            name: app.bridge.described().replica.clone().unwrap_or_default(),
+            role: Some(state::role(&app, &status)),
             is_self: true,
             seen: app.clock.wall().to_string(),
             bindings: json!(state::views(&app, &status)),
+            process_id: None,
         });
     }
     items.sort_by(|a, b| a.name.cmp(&b.name));

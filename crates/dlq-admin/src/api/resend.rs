@@ -72,6 +72,9 @@ pub(crate) async fn resend(
         request: request::json(request).await?,
     };
     let resend = recorded.validate(&app.control)?;
+    if app.has_shared_queue() && !resend.dry_run && app.control.is_on_standby_for(&resend.binding) {
+        return Err(Problem::on_standby());
+    }
     require_applied_file(&app).await?;
     // A dry run says which messages match, so it is a search.
     let action = if resend.dry_run { "search" } else { "resend" };

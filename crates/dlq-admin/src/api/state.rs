@@ -1,5 +1,7 @@
 //! The state of the bridge, its sessions, its routes and its bindings.
 
+mod sums;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -9,15 +11,17 @@ use bridge_runtime::{
     BindingSpec, BindingStatus, Condition, ConditionType, DeliveryMode, RuntimeStatus, Severity,
     StepCounts,
 };
+use serde::Deserialize as _;
 
-use crate::app::AppState;
+use crate::app::{AppState, OtherReplicas};
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails};
 use crate::rates::{BindingCounts, PerSecond};
 use crate::request::{Json, Query};
 use crate::types::{
     AlarmView, BindingView, BridgeView, BudgetsView, ConditionView, ConnectionView, LeaveView,
-    List, MessageRates, MessageTotals, QueueSize, RemovedBinding, RouteView, SessionView, StepView,
+    List, MessageRates, MessageTotals, QueueSize, RemovedBinding, ReplicaRole, RouteView,
+    SessionView, StepView,
 };
 
 /// The most alarms that the state of the bridge lists.
@@ -64,18 +68,44 @@ pub(crate) async fn conditions(
 ) -> Result<Json<List<ConditionView>>, Problem> {
     query.end()?;
     let mut items: Vec<ConditionView> = status(&app)?.conditions.iter().map(Into::into).collect();
-    for other in app.others.lock().conditions.clone() {
-        let is_same = |known: &ConditionView| {
-            (&known.kind, &known.sessions, &known.bindings)
-                == (&other.kind, &other.sessions, &other.bindings)
-        };
-        if !items.iter().any(is_same) {
-            items.push(other);
-        }
-    }
+    add_conditions(
+        &mut items,
+        app.bridge.described().replica.as_deref(),
+        &app.others.lock(),
+    );
     let order = [Severity::Critical, Severity::Warning, Severity::Info].map(Severity::as_str);
     items.sort_by_key(|item| order.iter().position(|name| *name == item.severity));
     Ok(Json(List { items }))
+}
+
+/// Adds the conditions of the other replicas to those of the replica `own`. A condition that several have is
+/// listed once. Its text says where it is, because its numbers are those of one replica.
+fn add_conditions(items: &mut Vec<ConditionView>, own: Option<&str>, others: &OtherReplicas) {
+    let Some(own) = own.filter(|_| !others.views.is_empty()) else {
+        return;
+    };
+    let mut also_at = vec![Vec::new(); items.len()];
+    for other in &others.conditions {
+        let is_same = |(known, _): &(&ConditionView, _)| {
+            (&known.kind, &known.sessions, &known.bindings)
+                == (&other.kind, &other.sessions, &other.bindings)
+        };
+        if let Some((_, names)) = items.iter().zip(&mut also_at).find(is_same) {
+            names.extend(other.replica.as_deref());
+        } else {
+            items.push(other.clone());
+            also_at.push(Vec::new());
+        }
+    }
+    for (item, names) in items.iter_mut().zip(also_at) {
+        let place = match (&item.replica, names.join(", ").as_str()) {
+            (Some(_), "") => continue,
+            (Some(_), names) => format!("also at {names}"),
+            (None, "") => format!("at replica {own}"),
+            (None, names) => format!("at replica {own}, and also at {names}"),
+        };
+        item.text = format!("{} ({place})", item.text);
+    }
 }
 
 /// Show the state of the bridge as a whole.
@@ -94,33 +124,29 @@ pub(crate) async fn bridge(
 ) -> Result<Json<BridgeView>, Problem> {
     query.end()?;
     let (described, status) = (app.bridge.described(), status(&app)?);
-    let bindings = status.bindings.iter();
-    let sum = |pick: fn(&BindingStatus) -> u64| bindings.clone().map(pick).sum();
+    let bindings = views_of_all(&app, &status);
+    let sum = |pick: fn(&BindingView) -> u64| bindings.iter().map(pick).sum();
     let down = |name: &Name| {
         status.sources.get(name) == Some(&SourceState::Down)
             || status.sinks.get(name) == Some(&LinkState::Down)
     };
     let lease = app.bridge.lease();
-    let replicas = app.bridge.replicas();
     let holder = lease.as_ref().and_then(|lease| lease.holder.as_ref());
-    let alarms = app.bridge.raised_alarms();
+    let ((mut alarms, mut alarms_raised), mut removed_bindings) =
+        (alarms(&app), removed_bindings(&status));
+    add_others(
+        &app.others.lock(),
+        (&mut alarms, &mut alarms_raised),
+        &mut removed_bindings,
+    );
     Ok(Json(BridgeView {
-        alarms_raised: alarms.len(),
-        alarms: alarms
-            .into_iter()
-            .take(MAX_ALARMS)
-            .map(|(route, alarm)| AlarmView {
-                route: route.to_string(),
-                key: alarm.key,
-                cause: alarm.cause.to_owned(),
-                since: alarm.since.map(|at| at.to_string()),
-            })
-            .collect(),
+        alarms_raised,
+        alarms,
         id: described.bridge.to_string(),
         version: described.version.to_owned(),
         now: app.clock.wall().to_string(),
         configured: app.bridge.configured().map(|at| at.to_string()),
-        replica: replicas.as_ref().map(|all| all.instance().to_owned()),
+        replica: described.replica.clone(),
         role: lease.as_ref().map(|lease| lease.role().to_owned()),
         lease_holder: holder.map(|holder| holder.owner.clone()),
         lease_token: holder.map(|holder| holder.token),
@@ -129,10 +155,10 @@ pub(crate) async fn bridge(
         sessions_down: described.sessions.iter().filter(|s| down(&s.name)).count(),
         routes: described.routes.len(),
         bindings: status.bindings.len(),
-        blocked: bindings.clone().filter(|binding| binding.blocked).count(),
-        queued: sum(|binding| binding.usage.queue.entries),
-        deferred: sum(|binding| binding.usage.deferred.entries),
-        dead_letters: sum(|binding| binding.usage.dead_letters.entries),
+        blocked: bindings.iter().filter(|binding| binding.blocked).count(),
+        queued: sum(|binding| binding.queue.entries),
+        deferred: sum(|binding| binding.deferred.entries),
+        dead_letters: sum(|binding| binding.dead_letters.entries),
         archive_begins: status.archive_begins.map(|at| at.to_string()),
         budgets: BudgetsView {
             memory_bytes: status.budgets.memory,
@@ -140,17 +166,68 @@ pub(crate) async fn bridge(
             disk_used_bytes: status.budgets.disk_used,
             covered_outage_seconds: status.covered_outage.map(|time| time.as_secs()),
         },
-        removed_bindings: status
-            .orphans
-            .iter()
-            .map(|(key, usage)| RemovedBinding {
-                route: key.route.to_string(),
-                binding: key.binding.to_string(),
-                waiting: usage.waiting(),
-                dead_letters: usage.dead_letters.entries,
-            })
-            .collect(),
+        removed_bindings,
     }))
+}
+
+/// The role of this replica.
+pub(super) fn role(app: &AppState, status: &RuntimeStatus) -> ReplicaRole {
+    match (&status.leave, app.bridge.lease()) {
+        (Some(remaining), _) if remaining.is_empty() => ReplicaRole::Left,
+        (Some(_), _) => ReplicaRole::Leaving,
+        (None, Some(lease)) if lease.active => ReplicaRole::Active,
+        (None, Some(_)) => ReplicaRole::Standby,
+        (None, None) => ReplicaRole::Member,
+    }
+}
+
+/// The newest alarms that are raised at this replica, and the number of all.
+pub(super) fn alarms(app: &AppState) -> (Vec<AlarmView>, usize) {
+    let alarms = app.bridge.raised_alarms();
+    let raised = alarms.len();
+    let views = alarms
+        .into_iter()
+        .take(MAX_ALARMS)
+        .map(|(route, alarm)| AlarmView {
+            route: route.to_string(),
+            key: alarm.key,
+            cause: alarm.cause.to_owned(),
+            since: alarm.since.map(|at| at.to_string()),
+        });
+    (views.collect(), raised)
+}
+
+/// The queues of this replica that have no binding.
+pub(super) fn removed_bindings(status: &RuntimeStatus) -> Vec<RemovedBinding> {
+    let views = status.orphans.iter().map(|(key, usage)| RemovedBinding {
+        route: key.route.to_string(),
+        binding: key.binding.to_string(),
+        waiting: usage.waiting(),
+        dead_letters: usage.dead_letters.entries,
+    });
+    views.collect()
+}
+
+/// Adds the alarms and the removed bindings of the other replicas.
+fn add_others(
+    others: &OtherReplicas,
+    (alarms, raised): (&mut Vec<AlarmView>, &mut usize),
+    removed: &mut Vec<RemovedBinding>,
+) {
+    *raised = raised.saturating_add(others.alarms_raised);
+    alarms.extend_from_slice(&others.alarms);
+    alarms.sort_by(|a, b| b.since.cmp(&a.since));
+    alarms.truncate(MAX_ALARMS);
+    for other in &others.removed_bindings {
+        let mut known = removed.iter_mut();
+        match known.find(|it| (&it.route, &it.binding) == (&other.route, &other.binding)) {
+            Some(sum) => {
+                sum.waiting += other.waiting;
+                sum.dead_letters += other.dead_letters;
+            }
+            None => removed.push(other.clone()),
+        }
+    }
 }
 
 /// List all sessions with their connections.
@@ -257,7 +334,8 @@ pub(crate) async fn routes(
     Ok(Json(List { items }))
 }
 
-/// List all bindings with their queues, dead letters and rates.
+/// List all bindings with their queues, dead letters and rates. With a shared queue, these are the sums
+/// of all replicas, whose reports are a few seconds old. `GET /api/v1/replicas` has those of each.
 #[utoipa::path(
     get, path = "/api/v1/bindings", tag = "state", operation_id = "bindings",
     responses(
@@ -272,11 +350,24 @@ pub(crate) async fn bindings(
     query: Query,
 ) -> Result<Json<List<BindingView>>, Problem> {
     query.end()?;
-    let items = views(&app, &status(&app)?);
+    let items = views_of_all(&app, &status(&app)?);
     Ok(Json(List { items }))
 }
 
-/// Every binding of the configuration.
+/// Every binding of the configuration, with the numbers of all replicas.
+fn views_of_all(app: &AppState, status: &RuntimeStatus) -> Vec<BindingView> {
+    let own = (Some(role(app, status)), views(app, status));
+    let others = app.others.lock();
+    let others = others.views.iter().map(|replica| {
+        (
+            replica.role,
+            Vec::deserialize(&replica.bindings).unwrap_or_default(),
+        )
+    });
+    sums::add_up(own, others.collect())
+}
+
+/// Every binding of the configuration, with the numbers of this replica.
 pub(crate) fn views(app: &AppState, status: &RuntimeStatus) -> Vec<BindingView> {
     let described = app.bridge.described();
     let bindings: BTreeMap<_, _> = status.bindings.iter().map(|one| (&one.key, one)).collect();

@@ -100,11 +100,7 @@ async fn a_login_is_known_by_its_cookie_until_it_logs_out() {
         let cookie = logged_in(&auth, encrypted).await;
         let with = headers(&[("cookie", &format!("a=b; {cookie}; c=d"))]);
         let who = auth.identify(&Method::GET, &with, peer(encrypted)).await;
-        assert!(
-            who.unwrap()
-                .to_string()
-                .starts_with("alice (page session 1 of token ")
-        );
+        assert!(who.unwrap().to_string().starts_with("alice (page session "));
         let gone = auth.log_out(&with, peer(encrypted));
         assert!(gone.to_str().unwrap().contains("Max-Age=0"));
         let who = auth.identify(&Method::GET, &with, peer(encrypted)).await;

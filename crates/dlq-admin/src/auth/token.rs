@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use bridge_net::keys::Reloading;
 use ring::digest::{Context, SHA256, digest};
+use ring::hmac;
 use subtle::ConstantTimeEq as _;
 
 use super::role::AccessRole;
@@ -77,6 +78,11 @@ impl Token {
     pub(crate) fn is(&self, presented: &str) -> bool {
         // A text that is longer than any token is not even hashed.
         presented.len() <= MAX_TOKEN_LENGTH && bool::from(self.digest.ct_eq(&digest_of(presented)))
+    }
+
+    /// The key with which the cookies of this token are signed.
+    pub(super) fn signing_key(&self) -> hmac::Key {
+        hmac::Key::new(hmac::HMAC_SHA256, &self.digest)
     }
 
     /// The name of the token in the audit log. It is too short to find the token, but long enough

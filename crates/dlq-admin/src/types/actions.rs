@@ -14,7 +14,7 @@ pub struct ActionQuery {
     /// The `action`, such as `delete`.
     pub action: Option<String>,
     /// Only actions on this entry.
-    #[param(example = "telemetry~cloud~4711")]
+    #[param(example = "telemetry~cloud~4711~9c1f03ab")]
     pub entry: Option<String>,
     /// Only the action with this id, with its `entries`.
     pub id: Option<String>,

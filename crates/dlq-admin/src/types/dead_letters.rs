@@ -10,7 +10,7 @@ use super::messages::{MessageQuery, PropertiesView};
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct DeadLetterView {
     /// The id for all calls. It needs no escaping in a URL.
-    #[schema(example = "telemetry~cloud~4711")]
+    #[schema(example = "telemetry~cloud~4711~9c1f03ab")]
     pub id: String,
     /// The route.
     pub route: String,

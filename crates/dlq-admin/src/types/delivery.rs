@@ -16,6 +16,9 @@ pub struct PauseResponse {
     pub paused: bool,
     /// Whether this call has changed it.
     pub changed: bool,
+    /// The replicas with the same queue that have not confirmed this. They follow when they reach the database.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unconfirmed: Vec<String>,
 }
 
 /// What a session does after a request to reconnect.

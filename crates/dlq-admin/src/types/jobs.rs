@@ -73,6 +73,16 @@ pub struct JobOutcomesView {
     pub dropped: u64,
 }
 
+/// The latest jobs.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct JobList {
+    /// The newest first; 100 at most.
+    pub items: Vec<JobView>,
+    /// Why jobs may be missing, in words.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub gaps: Vec<String>,
+}
+
 /// A job and its progress.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct JobView {

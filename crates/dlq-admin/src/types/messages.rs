@@ -47,7 +47,7 @@ pub struct MessageQuery {
     #[param(example = "not_authorized")]
     pub reason: Option<String>,
     /// Only these dead letters or waiting messages, with commas between their ids.
-    #[param(example = "telemetry~cloud~4711")]
+    #[param(example = "telemetry~cloud~4711~9c1f03ab")]
     pub entry: Option<String>,
     /// Like `id`. Among dead letters, it leaves out those that were made from the message.
     pub message_id: Option<String>,
@@ -78,7 +78,7 @@ pub struct MessageView {
     /// The value that the `trail_key` of its route names.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// The replica at which it waits, if that is not the one that answers.
+    /// The replica at which it waits, if replicas share their queue.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replica: Option<String>,
     /// The id that it had as a dead letter, if it was redriven.
@@ -98,7 +98,7 @@ pub struct MessageView {
     #[schema(example = "delivered 2026-11-30T14:03:07.120Z after 0.4 ms")]
     pub whereabouts: String,
     /// The id of this entry, for `mqtt-bridge queue` and `mqtt-bridge dead-letters`.
-    #[schema(example = "telemetry~cloud~4711")]
+    #[schema(example = "telemetry~cloud~4711~9c1f03ab")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub entry: Option<String>,
     /// Why it is deferred, a dead letter or dropped.

@@ -50,7 +50,8 @@ pub struct ConditionView {
     pub replica: Option<String>,
 }
 
-/// The bridge as a whole.
+/// The bridge as a whole. With a shared queue, the messages and the alarms are those of all replicas.
+/// `configured`, `role`, `leave`, `sessions_down` and `budgets` are those of `replica`.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct BridgeView {
     /// The name of the bridge.
@@ -64,7 +65,7 @@ pub struct BridgeView {
     #[schema(format = DateTime)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub configured: Option<String>,
-    /// The name of this replica, if replicas share their store.
+    /// The name of the replica that answers, if the configuration is one for several replicas.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replica: Option<String>,
     /// `active` or `standby`; absent if no session is exclusive.
@@ -105,7 +106,7 @@ pub struct BridgeView {
     /// The budgets for memory and disk.
     #[serde(default)]
     pub budgets: BudgetsView,
-    /// How many alarms of the step `alarm` are raised now. A replica on standby has none.
+    /// How many alarms of the step `alarm` are raised now.
     #[serde(default)]
     pub alarms_raised: usize,
     /// The newest 1,000 of these alarms.
@@ -155,7 +156,7 @@ pub struct RemovedBinding {
     pub binding: String,
     /// How many messages wait there.
     pub waiting: u64,
-    /// How many dead letters it has. With a shared queue, those that this replica counts.
+    /// How many dead letters it has.
     #[serde(default)]
     pub dead_letters: u64,
 }
@@ -296,7 +297,7 @@ pub struct QueueSize {
 }
 
 /// Messages per second.
-#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct MessageRates {
     /// Messages that the binding has received.
     pub received: f64,
@@ -311,7 +312,7 @@ pub struct MessageRates {
 }
 
 /// Messages since the start.
-#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct MessageTotals {
     /// Messages that the binding has received.
     pub received: u64,
@@ -391,4 +392,7 @@ pub struct ReplicaView {
     // Passed on unchanged, because the other replica may have another version.
     #[schema(value_type = Vec<BindingView>)]
     pub bindings: Value,
+    /// The id of its process in the mailbox; `None` if the replica has an older version.
+    #[serde(skip)]
+    pub(crate) process_id: Option<String>,
 }

@@ -89,10 +89,10 @@ async fn every_id_is_in_the_log_whether_it_was_named_or_a_filter_took_it() {
     let mut ids = crate::dead_letters::ids(&fixture).await;
     assert_eq!(ids.len(), 115);
     // Not the ids of another test.
-    ids[0] = "telemetry~two~987654321".to_owned();
+    ids[0] = "telemetry~two~987654321~9c1f03ab".to_owned();
     let by_ids = json!({ "ids": ids }).to_string();
     fixture.post("/api/v1/dead-letters/delete", &by_ids).await;
-    let lines = lines_of("115 entries: telemetry~two~987654321 ").await;
+    let lines = lines_of("115 entries: telemetry~two~987654321~9c1f03ab ").await;
     let begins = lines.iter().filter(|line| line.contains("\"begins\""));
     let begins: Vec<_> = begins
         .map(|line| line.matches("telemetry~two~").count())

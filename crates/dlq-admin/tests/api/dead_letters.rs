@@ -136,8 +136,8 @@ async fn a_dead_letter_is_shown_in_full_and_the_access_is_audited() {
     );
     assert!(!logged().contains("onerror"), "a payload is in the log");
     for id in [
-        "telemetry~two~999999",
-        "telemetry~nine~1",
+        "telemetry~two~999999~9c1f03ab",
+        "telemetry~nine~1~9c1f03ab",
         "nonsense",
         "a~b~c~d",
     ] {
@@ -182,7 +182,7 @@ async fn deleted_dead_letters_are_gone_and_deleting_all_needs_a_confirmation() {
     let fixture = with_dead_letters(&[("a", "1"), ("b", "2"), ("c", "3"), ("d", "4")]).await;
     let ids = ids(&fixture).await;
     let path = "/api/v1/dead-letters/delete";
-    let both = json!({ "ids": [ids[0], "telemetry~two~999999"] });
+    let both = json!({ "ids": [ids[0], "telemetry~two~999999~9c1f03ab"] });
     let response = fixture.post(path, &both.to_string()).await;
     assert_eq!(response.status, 207);
     let answer = json(&response);
@@ -221,13 +221,13 @@ async fn deleted_dead_letters_are_gone_and_deleting_all_needs_a_confirmation() {
 #[tokio::test]
 async fn an_invalid_or_ambiguous_selection_gets_422() {
     let fixture = Fixture::start().await;
-    let many = json!({ "ids": vec!["telemetry~two~1"; 10_001] }).to_string();
+    let many = json!({ "ids": vec!["telemetry~two~1~9c1f03ab"; 10_001] }).to_string();
     for (body, field) in [
         ("{}", "ids"),
         ("{\"ids\": []}", "ids"),
         ("{\"ids\": [\"x\"]}", "ids[0]"),
-        ("{\"ids\": [\"a~b~1\"], \"filter\": {}}", "ids"),
-        ("{\"ids\": [\"a~b~1\"], \"limit\": 5}", "limit"),
+        ("{\"ids\": [\"a~b~1~9c1f03ab\"], \"filter\": {}}", "ids"),
+        ("{\"ids\": [\"a~b~1~9c1f03ab\"], \"limit\": 5}", "limit"),
         ("{\"filter\": {\"topic\": \"a\"}, \"limit\": 0}", "limit"),
         ("{\"filter\": {\"topic\": \"#/a\"}}", "topic"),
         (&many, "ids"),

@@ -290,6 +290,8 @@ impl Fixture {
             registry,
             described: Arc::new(BridgeInfo {
                 bridge: name("test"),
+                replica: None,
+                has_shared_queue: false,
                 version: "0.0.0",
                 routes: vec![route],
                 sessions: std::iter::once(facts("plant", true))

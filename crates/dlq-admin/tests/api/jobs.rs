@@ -68,7 +68,7 @@ async fn a_job_moves_all_that_its_filter_takes_and_tells_how_far_it_is() {
 async fn an_invalid_job_request_is_refused_with_the_reason() {
     let fixture = Fixture::start().await;
     for (body, field) in [
-        ("{\"ids\": [\"a~b~1\"], \"job\": true}", "ids"),
+        ("{\"ids\": [\"a~b~1~9c1f03ab\"], \"job\": true}", "ids"),
         (
             "{\"filter\": {\"topic\": \"a\"}, \"job\": true, \"limit\": 5}",
             "limit",

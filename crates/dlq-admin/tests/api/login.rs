@@ -90,7 +90,10 @@ async fn a_page_logs_in_is_known_by_its_cookie_and_logs_out() {
     );
     let opened = login(format!("{{\"token\": \"{TOKEN}\"}}")).await;
     let who = json(&opened)["who"].as_str().unwrap().to_owned();
-    assert!(who.contains("page session 1 of token "), "{who}");
+    assert!(
+        who.contains("(page session ") && who.contains(" of token "),
+        "{who}"
+    );
     let cookie = opened.header("set-cookie").unwrap();
     assert!(cookie.contains("HttpOnly; SameSite=Strict"), "{cookie}");
     let cookie = cookie.split(';').next().unwrap();

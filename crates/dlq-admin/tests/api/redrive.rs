@@ -47,7 +47,8 @@ async fn i23_not_all_moved_is_207_with_a_reason_for_each() {
     let fixture = with_dead_letters(&[("a", "1")]).await;
     let id = ids(&fixture).await.remove(0);
     fixture.sinks["two"].answer_with(0);
-    let body = json!({ "ids": [id, "telemetry~two~999999", "telemetry~gone~1"] }).to_string();
+    let body = json!({ "ids": [id, "telemetry~two~999999~9c1f03ab", "telemetry~gone~1~9c1f03ab"] })
+        .to_string();
     let response = fixture.post(REDRIVE, &body).await;
     assert_eq!(response.status, 207, "{}", response.body);
     let answer = json(&response);

@@ -36,7 +36,7 @@ async fn i25_an_invalid_request_is_refused_with_the_reason() {
     }
     for (method, path) in [
         ("POST", "/"),
-        ("DELETE", "/api/v1/dead-letters/a~b~1"),
+        ("DELETE", "/api/v1/dead-letters/a~b~1~9c1f03ab"),
         ("PUT", "/api/v1/dead-letters/redrive"),
         ("GET", "/api/v1/bindings/telemetry/two/pause"),
     ] {

@@ -110,7 +110,7 @@ async fn i23_an_import_reports_rejected_entries_and_a_malformed_one_stores_nothi
 async fn i23_an_import_reports_the_placeholder_of_an_unreadable_entry_and_stores_the_rest() {
     let fixture = with_dead_letters(&[("a", "1")]).await;
     let line = exported(&fixture).await;
-    let lost = "{\"id\":\"telemetry~two~7\",\"unreadable\":true}";
+    let lost = "{\"id\":\"telemetry~two~7~9c1f03ab\",\"unreadable\":true}";
     let other = line.replace("\"message_id\":\"0", "\"message_id\":\"1");
     let body = format!("{lost}\n{line}{lost}\n{other}");
     let response = fixture.send("POST", IMPORT, &LINES, &body).await;

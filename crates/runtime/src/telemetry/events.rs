@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use bridge_core::escape::escape;
 use bridge_core::{
-    Acknowledge, BindingKey, Clock, DeadLetterInfo, Delivery, Message, Name, QoS, Receipt,
+    Acknowledge, BindingKey, Clock, DeadLetterInfo, Delivery, EntryId, Message, Name, QoS, Receipt,
     RetainedReplay, Seq, Sink, StoredMessage, Topic, TopicFilter,
 };
 use parking_lot::Mutex;
@@ -177,7 +177,7 @@ impl EventHub {
                 properties.payload_format = own.payload_format;
                 properties.content_type.clone_from(&own.content_type);
                 properties.user_properties.clone_from(&own.user_properties);
-                let id = format!("{}~{}~{seq}", binding.route, binding.binding);
+                let id = EntryId::new(binding, seq, stored.id).to_string();
                 let detail = info.reason_string.as_deref().map(|text| {
                     // A text of MQTT has at most 65,535 bytes.
                     escape(&text.chars().take(1_000).collect::<String>())

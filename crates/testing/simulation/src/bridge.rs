@@ -520,6 +520,7 @@ impl Bridge {
         let factor = if self.life == 1 { 3 } else { 1 };
         let cache_limit = self.cache_limit.map_or(u64::MAX, |bytes| factor * bytes);
         Config {
+            replica: None,
             bridge_id: name(BRIDGE_ID),
             data_dir: DATA_DIR.into(),
             limits: bridge_service::LimitSettings::default(),

@@ -46,6 +46,7 @@
     reason = "test code should fail loudly"
 )]
 
+mod balancer;
 pub mod browser;
 pub mod codec;
 pub mod containers;
@@ -101,6 +102,7 @@ pub use acceptor::Acceptor;
 pub use activemq::ActiveMq;
 pub use aedes::Aedes;
 pub use api_server::{ApiServer, helm};
+pub use balancer::Balancer;
 pub use bridge_test_programs::{
     NPM_PACKAGES, find_program, npm_folder, require_program, search_path,
 };

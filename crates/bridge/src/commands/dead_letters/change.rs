@@ -160,11 +160,7 @@ impl ChangeArgs {
         if self.offline {
             return local::write(&self.connection, command);
         }
-        remote::connect(&self.connection, async |client| {
-            let status = command(client).await?;
-            super::list::mention_other_replica(client).await?;
-            Ok(status)
-        })
+        remote::connect(&self.connection, command)
     }
 
     /// How many dead letters are chosen: the ids, or those that match but at most `--limit`.

@@ -57,14 +57,16 @@ async fn list(
     let limit = if args.all { usize::MAX } else { args.limit };
     let (mut shown, mut unreadable, mut cursor) = (0, Vec::new(), None);
     let mut total = DeadLetterTotal::default();
-    if args.json {
-        output::print("{\"dead_letters\":[")?;
-    } else if let Some(folder) = &client.folder {
+    if let Some(folder) = client.folder.as_ref().filter(|_| !args.json) {
         output::print(folder.header())?;
     }
     loop {
         let call = api::dead_letters(query, limit - shown, cursor.as_deref());
         let mut page = client.call(call).await?;
+        // This comes after the first answer, because that may print a note.
+        if args.json && cursor.is_none() {
+            output::print("{\"dead_letters\":[")?;
+        }
         page.items.truncate(limit - shown);
         if shown == 0 || page.total_is_exact {
             (total.total, total.total_is_exact) = (page.total, page.total_is_exact);
@@ -90,9 +92,7 @@ async fn list(
         total = client.call(api::dead_letter_total(query)).await?;
     }
     if !args.json {
-        let status = output::print(footer(query, shown, total, &unreadable))?;
-        mention_other_replica(client).await?;
-        return Ok(status);
+        return output::print(footer(query, shown, total, &unreadable));
     }
     let DeadLetterTotal {
         total,
@@ -129,18 +129,6 @@ pub(super) async fn mention_failures(
             "the expression fails on {}, which are not selected; `find` with the same selection says why\n",
             format::count(count, "dead letter")
         ))?;
-    }
-    Ok(())
-}
-
-/// Says so if another replica may have further dead letters.
-pub(crate) async fn mention_other_replica(client: &AdminClient) -> anyhow::Result<()> {
-    // The command is done, so a failure of this call must not change its exit status.
-    let bridge = client.call(api::bridge()).await;
-    if bridge.is_ok_and(|it| it.role.is_some() && it.replica.is_none()) {
-        output::eprint(
-            "without a shared queue, each replica has its own dead letters: also ask the other replica\n",
-        )?;
     }
     Ok(())
 }

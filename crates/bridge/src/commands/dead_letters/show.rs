@@ -53,7 +53,7 @@ impl std::str::FromStr for DeadLetterId {
         }
         let id = text.parse().map(Self::Message);
         id.map_err(|error: bridge_core::InvalidMessageId| {
-            format!("{error}; the id of a dead letter is like telemetry~cloud~4711")
+            format!("{error}; the id of a dead letter is like telemetry~cloud~4711~9c1f03ab")
         })
     }
 }
@@ -76,7 +76,9 @@ pub(super) fn run(args: &ShowArgs) -> anyhow::Result<ExitCode> {
             return output::fail(&output::escape(&match &args.source.data_dir {
                 Some(folder) => format!("there is no dead letter {id} in {}", folder.display()),
                 None => {
-                    format!("there is no dead letter {id}; it may have been redriven or deleted")
+                    format!(
+                        "there is no dead letter {id}; it may have been redriven or deleted, or its id is of another store"
+                    )
                 }
             }));
         };
@@ -224,13 +226,13 @@ mod tests {
 
     #[test]
     fn an_id_names_a_dead_letter_or_a_message() {
-        let entry: DeadLetterId = "telemetry~cloud~4711".parse().unwrap();
-        assert_eq!(entry.to_string(), "telemetry~cloud~4711");
+        let entry: DeadLetterId = "telemetry~cloud~4711~9c1f03ab".parse().unwrap();
+        assert_eq!(entry.to_string(), "telemetry~cloud~4711~9c1f03ab");
         let text = "019ad4a2-5614-7707-8707-070707070707";
         let message: DeadLetterId = text.parse().unwrap();
         assert!(matches!(message, DeadLetterId::Message(_)));
         assert_eq!(message.to_string(), text);
-        for wrong in ["", "1", "a~b", "a~b~0", "/var/lib/mqtt-bridge"] {
+        for wrong in ["", "1", "a~b", "a~b~0~9c1f03ab", "/var/lib/mqtt-bridge"] {
             assert!(wrong.parse::<DeadLetterId>().is_err(), "{wrong}");
         }
     }

@@ -4,7 +4,6 @@ use std::process::ExitCode;
 
 use bridge_core::{BindingKey, QueueId};
 use bridge_dlq_admin::client as api;
-use bridge_dlq_admin::types::MessageQuery;
 use clap::Args;
 
 use crate::args::{HEADING, RemoteArgs};
@@ -78,17 +77,10 @@ impl UnboundArgs {
         let Some(removed) = find(key).or_else(|| find(&QueueId::binding_of(key))) else {
             anyhow::bail!("{target} has no orphaned queue {key}: see `mqtt-bridge status`");
         };
-        // With a shared queue, this includes the dead letters of the other replicas.
-        let filter = MessageQuery {
-            route: Some(removed.route.clone()),
-            binding: Some(removed.binding.clone()),
-            ..MessageQuery::default()
-        };
-        let dead = client.call(api::dead_letter_total(&filter)).await?.total;
         confirm::ask(&format!(
             "Give {} and {} of {key} at {target} to {to}",
             format::count(removed.waiting, "waiting message"),
-            format::count(dead, "dead letter"),
+            format::count(removed.dead_letters, "dead letter"),
         ))
     }
 }

@@ -187,6 +187,45 @@ fn the_chart_refuses_values_that_would_lose_messages_or_not_run() {
 
 #[test]
 #[ignore = "long suite: it needs Helm"]
+fn admin_calls_are_balanced_only_between_pods_that_share_their_queue() {
+    let with_journal = edited(config(), "store", json!({ "journal": {} }));
+    let rendered = |config: &Value, replicas: u32, port: u16| {
+        let ports = json!([{ "name": "admin", "containerPort": port }]);
+        render(&json!({ "config": config.to_string(), "replicas": replicas, "extraPorts": ports }))
+    };
+    let said = rendered(&with_journal, 2, 8080).unwrap_err();
+    assert!(said.contains("bridge-0.bridge:8080"), "{said}");
+    // `kubectl scale` can add a second pod.
+    rendered(&with_journal, 1, 8080).unwrap_err();
+    rendered(&with_journal, 2, 8088).unwrap();
+    rendered(&config(), 2, 8080).unwrap();
+}
+
+#[test]
+#[ignore = "long suite: it needs Helm"]
+fn the_installation_of_a_group_says_that_a_pod_has_to_leave() {
+    for (example, is_group) in [("share-group", true), ("exclusive-pair", false)] {
+        let mut install = helm().into_std();
+        install.args(["install", "bridge", ".", "--dry-run=client", "--values"]);
+        let output = install
+            .arg(format!("examples/{example}.yaml"))
+            .output()
+            .unwrap();
+        let said = String::from_utf8_lossy(&output.stdout);
+        let (_, notes) = said
+            .split_once("NOTES:")
+            .unwrap_or_else(|| panic!("{output:?}"));
+        assert_eq!(
+            notes.contains("exec bridge-2 -- mqtt-bridge leave"),
+            is_group,
+            "{notes}"
+        );
+        assert_eq!(notes.contains("covers only one pod"), is_group, "{notes}");
+    }
+}
+
+#[test]
+#[ignore = "long suite: it needs Helm"]
 fn a_pod_is_confined_and_may_use_only_its_own_leases() {
     let with_lease = edited(config(), "lease.store", json!("kubernetes"));
     for (config, has_token) in [(&config(), false), (&with_lease, true)] {

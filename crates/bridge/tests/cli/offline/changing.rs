@@ -58,7 +58,7 @@ async fn dead_letters_are_redriven_and_deleted_while_no_bridge_runs() {
             "redrive --all --dry-run",
             "redrive --all",
             "redrive --all --yes",
-            "redrive telemetry~cloud~7 alarms~cloud~9 --yes",
+            "redrive telemetry~cloud~7~80000000 alarms~cloud~9~80000000 --yes",
         ],
     );
     insta::assert_snapshot!("offline_changing", answers);
@@ -71,9 +71,13 @@ async fn dead_letters_are_redriven_and_deleted_while_no_bridge_runs() {
         (
             "delete --route alarms --yes",
             0,
-            "what=\"alarms~cloud~9\" outcome=\"deleted",
+            "what=\"alarms~cloud~9~80000000\" outcome=\"deleted",
         ),
-        ("delete alarms~cloud~9 --yes", 1, "1 not: not_found 1"),
+        (
+            "delete alarms~cloud~9~80000000 --yes",
+            1,
+            "1 not: not_found 1",
+        ),
         ("delete --state dead_letter --yes", 0, "0 of 0 deleted"),
         ("delete --binding clout --yes", 1, "0 of 0 deleted"),
         ("delete --binding clout --dry-run", 1, "no such binding"),

@@ -294,7 +294,7 @@ async fn a_resend_that_selects_nothing_or_is_not_confirmed_is_no_success() {
     for (selection, expected) in [
         ("other/# --yes", ["exit 1", "the one at the source"]),
         ("--since 1m --until 5m --yes", ["exit 2", "earlier than"]),
-        ("all~out~99 --yes", ["exit 1", "not_found 1"]),
+        ("all~out~99~9c1f03ab --yes", ["exit 1", "not_found 1"]),
         ("--text 4711", ["exit 2", "Send 2 messages to all/out"]),
     ] {
         let said = env.ask(&format!("resend --binding out {selection}")).await;

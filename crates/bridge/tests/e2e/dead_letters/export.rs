@@ -95,7 +95,7 @@ async fn what_is_exported_is_imported_again_also_out_of_the_folder() {
         token,
     ];
     let elsewhere = text.lines().next().unwrap().replace("\"out\"", "\"gone\"");
-    let lost = "{\"id\":\"all~out~1\",\"unreadable\":true}";
+    let lost = "{\"id\":\"all~out~1~9c1f03ab\",\"unreadable\":true}";
     let imported = run(&import, &[], format!("\n{elsewhere}\n{lost}\n").as_bytes()).await;
     assert_eq!(imported.code, 1, "{}", imported.all());
     assert_says(&imported.out, &["2  binding_not_found"]);

@@ -142,22 +142,22 @@ async fn an_outage_begins_at_the_takeover_for_a_replica_that_was_on_standby() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_standby_explains_which_requests_it_cannot_serve() {
+async fn i41_a_standby_says_which_requests_it_cannot_serve_and_which_cover_only_itself() {
     let pair = Pair::with_lease(Store::file(), Destination::OfEach, LONG_TTL).await;
     let standby = pair.active().await.other();
     for (order, code, words) in [
-        ("resync all", 1, "send the request to the active one"),
+        ("resync all", 1, "only the active replica can do this"),
         ("reconnect plant", 0, "waits for its lease"),
-        ("dead-letters list", 0, "also ask the other replica"),
+        ("dead-letters list", 0, "this command covers only replica"),
         (
             "dead-letters redrive --all --yes",
             0,
-            "also ask the other replica",
+            "this command covers only replica",
         ),
         (
             "delete --state dead_letter --yes",
             0,
-            "also ask the other replica",
+            "this command covers only replica",
         ),
     ] {
         let said = pair.bridge(standby).ask(order).await;

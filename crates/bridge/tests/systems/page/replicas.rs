@@ -1,11 +1,13 @@
 //! The pages of several replicas.
 
-use bridge_testkit::{Installation, Mosquitto, PortLease, Postgres};
+use bridge_testkit::{Installation, Mosquitto, PortLease, Postgres, RawPublish};
 use tempfile::tempdir;
 
 use crate::PROGRAM;
 use crate::page::driver::PageDriver;
 use crate::page::fixture::TOKEN;
+use crate::replicas::group::{self, ALLOWED, TIMEOUT};
+use crate::replicas::one_address::BalancedGroup;
 
 #[tokio::test]
 #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
@@ -44,6 +46,9 @@ routes:
     page.log_in(TOKEN).await;
     page.browser.sees("active").await;
     page.browser.sees("All is well.").await;
+    page.browser
+        .sees("Everything here is only at replica")
+        .await;
     let page = PageDriver::at_url(&second).await;
     page.log_in(TOKEN).await;
     page.browser.sees("This replica is on standby:").await;
@@ -96,4 +101,54 @@ routes:
         "document.querySelectorAll('[aria-label=\"Bindings of all replicas\"] tbody tr')[1]";
     let follows = format!("/south.*member.*1 paused/.test({south}?.textContent)");
     page.browser.until(&follows).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
+async fn i41_the_page_works_behind_a_balancer_as_with_one_process() {
+    let BalancedGroup { group, balancer } = &BalancedGroup::start().await;
+    let collector = group.collector().await;
+    group
+        .destination
+        .reload(&format!("{ALLOWED}topic deny t/secret\n"))
+        .await;
+    group
+        .publish((0..9).map(|n| RawPublish::new("t/secret", n.to_string())))
+        .await;
+    let page = PageDriver::at_url(&format!("http://127.0.0.1:{}/", balancer.port())).await;
+    let browser = &page.browser;
+    page.log_in(group::TOKEN).await;
+    browser.sees("Sessions at replica replica-").await;
+    browser
+        .until("document.querySelector('#nav-dead').textContent === '9'")
+        .await;
+    assert_eq!(page.count("#scope").await, 0);
+
+    browser
+        .find("//button[@aria-label='Pause all/out']")
+        .await
+        .click()
+        .await;
+    browser.find("//button[@aria-label='Resume all/out']").await;
+    group.publish_numbers(0..30).await;
+    browser
+        .until("document.querySelectorAll('.totals b')[2].textContent === '30'")
+        .await;
+    browser
+        .find("//button[@aria-label='Resume all/out']")
+        .await
+        .click()
+        .await;
+    collector.until(30, TIMEOUT).await;
+
+    group.destination.reload(ALLOWED).await;
+    page.click("a", "Show dead letters").await;
+    page.click("button", "Send all 9 again").await;
+    page.click("button", "Redrive").await;
+    browser.sees("9 delivered").await;
+    page.click("button", "Close").await;
+    page.click("a", "Live tail").await;
+    browser.sees("Listening at replica replica-").await;
+    page.click("button", "Log out").await;
+    browser.sees("You have logged out.").await;
 }

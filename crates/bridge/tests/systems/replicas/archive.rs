@@ -58,7 +58,7 @@ async fn i30_every_replica_finds_the_same_originals() {
 }
 
 #[tokio::test]
-async fn after_a_delete_at_each_replica_no_row_has_the_payloads() {
+async fn after_a_delete_at_one_replica_no_row_has_the_payloads() {
     let group = with_archive().await;
     group.ask(0, "POST", "bindings/all/out/pause", "{}").await;
     group.ask(1, "POST", "bindings/all/out/pause", "{}").await;
@@ -71,24 +71,18 @@ async fn after_a_delete_at_each_replica_no_row_has_the_payloads() {
         let query = format!("SELECT count(*) FROM bridge_message WHERE payload = '{text}'");
         group.database.sql(&query).await.trim().to_owned()
     };
-    for (replica, elsewhere, left) in [(0, Some(10), "10"), (1, None, "0")] {
-        let request = r#"{"filter": {"text": "secret"}}"#;
-        let job = group.ask(replica, "POST", "messages/delete", request).await;
-        let path = format!("jobs/{}", job["id"].as_str().unwrap());
-        let job = wait_for("the end of the job", TIMEOUT, async || {
-            let job = group.ask(replica, "GET", &path, "").await;
-            (job["state"] != "running").then_some(job)
-        });
-        let job = job.await;
-        assert_eq!(job["state"], "done", "{job}");
-        assert_eq!(
-            job["failed"]["at_other_replica"].as_u64(),
-            elsewhere,
-            "{job}"
-        );
-        assert!(job["notes"].to_string().contains("PostgreSQL's own files"));
-        assert_eq!([rows("secret").await, rows("public").await], [left, "20"]);
-    }
+    let request = r#"{"filter": {"text": "secret"}}"#;
+    let job = group.ask(0, "POST", "messages/delete", request).await;
+    let path = format!("jobs/{}", job["id"].as_str().unwrap());
+    let job = wait_for("the end of the job", TIMEOUT, async || {
+        let job = group.ask(0, "GET", &path, "").await;
+        (job["state"] != "running").then_some(job)
+    });
+    let job = job.await;
+    assert_eq!(job["state"], "done", "{job}");
+    assert_eq!(job["failed"]["at_other_replica"].as_u64(), None, "{job}");
+    assert!(job["notes"].to_string().contains("PostgreSQL's own files"));
+    assert_eq!([rows("secret").await, rows("public").await], ["0", "20"]);
     for (text, count) in [("secret", 0), ("public", 20)] {
         let found = wait_for("a complete answer", TIMEOUT, async || {
             originals(&group, 0, text).await

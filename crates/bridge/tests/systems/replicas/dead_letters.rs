@@ -72,10 +72,6 @@ async fn i08_an_older_retained_message_of_a_lost_replica_does_not_replace_a_newe
 async fn a_redrive_after_a_restart_does_not_replace_a_newer_retained_message() {
     let mut group = Group::start(2, Reading::Exclusive).await;
     let (active, port) = (group.active().await, group.destination.port());
-    let standby = group
-        .ask(1 - active, "POST", "routes/all/resync", "{}")
-        .await;
-    assert!(standby.to_string().contains("on standby"), "{standby}");
     let value = |topic: &str, text: &'static str| RawPublish::new(topic, text).retained();
     let denied = format!("{ALLOWED}topic deny t/#\n");
     group.destination.reload(&denied).await;

@@ -4,8 +4,8 @@ use std::ops::Range;
 use std::time::Duration;
 
 use bridge_testkit::{
-    BindingLedger, BridgeProcess, Installation, MessageCollector, Mosquitto, PortLease, Postgres,
-    RawClient, RawPublish, TestConfig, http, numbered, wait_for, wait_until,
+    Balancer, BindingLedger, BridgeProcess, Installation, MessageCollector, Mosquitto, PortLease,
+    Postgres, RawClient, RawPublish, TestConfig, http, numbered, wait_for, wait_until,
 };
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
@@ -14,12 +14,12 @@ use crate::PROGRAM;
 
 /// How long a test waits for something that has to happen.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
-/// The lease of every replica.
+/// The lease of every replica, unless a test sets another one.
 pub(crate) const LEASE: Duration = Duration::from_secs(5);
 /// The access rules of both brokers.
 pub(crate) const ALLOWED: &str = "topic readwrite #\n";
 /// The admin token of all replicas.
-const TOKEN: &str = "swordfish-0123456789abcdef";
+pub(crate) const TOKEN: &str = "swordfish-0123456789abcdef";
 
 /// A number from the environment.
 pub(crate) fn asked(name: &str) -> Option<u64> {
@@ -43,7 +43,7 @@ pub(crate) enum Reading {
 
 pub(crate) struct Replica {
     pub(crate) bridge: BridgeProcess,
-    admin: PortLease,
+    pub(crate) admin: PortLease,
     pub(crate) installation: Installation,
 }
 
@@ -60,6 +60,9 @@ pub(crate) struct Group {
     pub(crate) destination: Mosquitto,
     pub(crate) replicas: Vec<Replica>,
     pub(crate) reading: Reading,
+    /// If not, each replica has its own journal.
+    pub(crate) has_shared_queue: bool,
+    pub(crate) lease: Duration,
     /// A line for the route.
     pub(crate) route: &'static str,
     /// A line for the top level of the configuration.
@@ -114,6 +117,8 @@ impl Group {
             destination: broker().await,
             replicas: Vec::new(),
             reading,
+            has_shared_queue: true,
+            lease: LEASE,
             route: "delivery: store_and_forward",
             top: "",
             max_in_flight: 1_000,
@@ -142,13 +147,14 @@ impl Group {
     pub(crate) async fn add(&mut self) -> usize {
         let number = self.replicas.len();
         let admin = PortLease::take();
+        let store = format!(
+            "store: {{ postgres: {{ url: \"{}\", password_file: \"{}\", lease_ttl: {}s }} }}",
+            self.url(),
+            self.database.password_file().display(),
+            self.lease.as_secs()
+        );
         let config = TestConfig::between(self.source.url(), self.destination.url())
-            .top(format!(
-                "store: {{ postgres: {{ url: \"{}\", password_file: \"{}\", lease_ttl: {}s }} }}",
-                self.url(),
-                self.database.password_file().display(),
-                LEASE.as_secs()
-            ))
+            .top(if self.has_shared_queue { &store } else { "" })
             .route(self.route)
             .top(self.top)
             .top(format!(
@@ -170,7 +176,8 @@ impl Group {
             Reading::Exclusive => config.topics(&["t/#"]).plant("session_mode: exclusive"),
         };
         let installation = Installation::with(|port| {
-            let yaml = config.to_yaml(port);
+            let named = format!("id: test, instance_id: replica-{number} }}");
+            let yaml = config.to_yaml(port).replace("id: test }", &named);
             match self.reading {
                 Reading::Shared | Reading::Ephemeral => {
                     yaml.replace("bridge-plant", &format!("plant-{number}"))
@@ -305,6 +312,23 @@ impl Group {
         let answer = answer.unwrap();
         serde_json::from_str(&answer.body)
             .unwrap_or_else(|error| panic!("{error}: {}", answer.body))
+    }
+
+    /// One address for the admin APIs of all replicas.
+    pub(crate) async fn balancer(&self) -> Balancer {
+        Balancer::start(self.replicas.iter().map(|it| it.admin.port()).collect()).await
+    }
+
+    /// Runs a command for the admin API at `port`. Returns whether it has succeeded, and both its outputs.
+    pub(crate) async fn command_at(port: u16, words: &str) -> (bool, String) {
+        let mut command = tokio::process::Command::new(PROGRAM);
+        command
+            .args(words.split(' '))
+            .env("BRIDGE_ADMIN_TOKEN", TOKEN);
+        command.env("BRIDGE_ADMIN_URL", format!("http://127.0.0.1:{port}"));
+        let output = command.output().await.unwrap();
+        let said = String::from_utf8([output.stderr, output.stdout].concat());
+        (output.status.success(), said.unwrap())
     }
 
     /// The replica that reads from the exclusive session.

@@ -159,11 +159,8 @@ async fn i30_messages_that_wait_at_another_replica_are_found_and_a_killed_one_is
             .until_found(replica, "topic=t/orders&limit=3", 10)
             .await;
         assert_eq!(keys(&queued).len(), 10);
-        let elsewhere = queued.iter().filter(|it| it["replica"].is_string());
-        assert_eq!(
-            elsewhere.count() as u64,
-            group.ledger(1 - replica).await.queued
-        );
+        let at_first = queued.iter().filter(|it| it["replica"] == "replica-0");
+        assert_eq!(at_first.count() as u64, group.ledger(0).await.queued);
         assert!(
             queued
                 .iter()

@@ -123,47 +123,49 @@ async fn a_queue_is_reassigned_at_all_replicas_but_not_during_the_rollout() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_delete_takes_the_messages_of_its_replica_and_those_of_an_ended_one_stay() {
-    let mut group = with_backlog().await;
+async fn a_delete_takes_the_orphaned_messages_of_all_replicas() {
+    let group = with_orphans().await;
+    assert_one_delete_takes_all(&group).await;
+    let dropped = [group.ledger(0).await.dropped, group.ledger(1).await.dropped];
+    assert!(dropped[0] > 0 && dropped[1] > 0, "{dropped:?}");
+    assert_eq!(dropped[0] + dropped[1], SENT + 1);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_orphaned_messages_of_a_replica_that_has_ended_stay_until_a_delete() {
+    let mut group = with_orphans().await;
+    group.replicas[1].bridge.sigterm();
+    assert!(group.replicas[1].bridge.wait().await.success());
+    let all = format!("waiting at all/out: {}", SENT + 1);
+    group.until_answer(0, "conditions", &all, true).await;
+    assert_one_delete_takes_all(&group).await;
+    assert_eq!(group.ledger(0).await.dropped, SENT + 1);
+}
+
+/// Two replicas, at both of which messages wait for a binding that their file no longer has.
+async fn with_orphans() -> Group {
+    let group = with_backlog().await;
     group.finish_rollout(&[0, 1]).await;
-    let mut purged = 0;
-    for is_alone in [false, true] {
-        if is_alone {
-            group
-                .until_answer(
-                    0,
-                    "conditions",
-                    ", no binding of the file claims the queue of all/out",
-                    true,
-                )
-                .await;
-            group.replicas[1].bridge.sigterm();
-            assert!(group.replicas[1].bridge.wait().await.success());
-            let rest = format!("waiting at all/out: {}", SENT + 1 - purged);
-            group
-                .until_answer(0, "bridge", r#""binding":"out""#, true)
-                .await;
-            group.until_answer(0, "conditions", &rest, true).await;
-        }
-        let job = group.ask(0, "POST", PURGE.0, PURGE.1).await;
-        let path = format!("jobs/{}", job["id"].as_str().unwrap());
-        group
-            .until_answer(0, &path, r#""state":"done""#, true)
-            .await;
-        let job = group.ask(0, "GET", &path, "").await;
-        let done = job["done"].as_u64().unwrap();
-        let elsewhere = job["failed"]["at_other_replica"].as_u64().unwrap_or(0);
-        assert_eq!(elsewhere, SENT + 1 - purged - done, "{job}");
-        assert!((1..SENT).contains(&done), "{done}");
-        purged += done;
-        group.until_stored(SENT + 1 - purged).await;
-    }
-    assert_eq!(
-        (purged, group.ledger(0).await.dropped),
-        (SENT + 1, SENT + 1)
-    );
-    let found = group
-        .ask(0, "GET", "messages?state=dropped&limit=1000", "")
+    let at_both = "(at replica replica-0, and also at replica-1)";
+    group.until_answer(0, "conditions", at_both, true).await;
+    group
+}
+
+async fn assert_one_delete_takes_all(group: &Group) {
+    let job = group.ask(0, "POST", PURGE.0, PURGE.1).await;
+    let path = format!("jobs/{}", job["id"].as_str().unwrap());
+    group
+        .until_answer(0, &path, r#""state":"done""#, true)
         .await;
-    assert_eq!(found["items"].as_array().unwrap().len() as u64, SENT + 1);
+    let job = group.ask(0, "GET", &path, "").await;
+    assert_eq!(job["done"], SENT + 1, "{job}");
+    assert_eq!(job["failed"].to_string(), "{}", "{job}");
+    group.until_stored(0).await;
+    wait_for("the trail has them", TIMEOUT, async || {
+        let found = group
+            .ask(0, "GET", "messages?state=dropped&limit=1000", "")
+            .await;
+        (found["items"].as_array()?.len() as u64 == SENT + 1).then_some(())
+    })
+    .await;
 }

@@ -12,7 +12,7 @@ use futures_util::future::join_all;
 use tokio::time::{sleep, timeout};
 
 use super::selection::{MAX_IDS, Original, Originals, Undecided};
-use super::{DeleteWorker, DeletedCounts};
+use super::{DeleteRole, DeleteWorker, DeletedCounts};
 use crate::find::facts_of;
 use crate::moves::DeadLetterAction;
 use crate::{ControlError, EntryId, EntryOutcome, EntryResult, MessageFilter};
@@ -62,7 +62,7 @@ struct SelectedPage {
 /// What one sweep through a binding could not delete yet.
 #[derive(Default)]
 struct BusyEntries {
-    entries: BTreeSet<Seq>,
+    entries: BTreeSet<EntryId>,
     in_memory: u64,
     /// The matches in the archive that they were made from.
     matches: Vec<bridge_core::MessageId>,
@@ -79,25 +79,19 @@ impl DeleteWorker {
             for view in [View::Queue, View::Deferred, View::DeadLetters] {
                 let mut reader = self.reader(&key, view);
                 while let Some(page) = self.next_page(&mut reader)? {
-                    self.change(|job| job.looked_at += page.looked_at);
-                    self.add_originals(&page.entries, &Originals::default())?;
-                    for why in page.undecided {
-                        match why {
-                            Undecided::UnlessArchived(id) => originals.add(Original::Id(id))?,
-                            _ => *undecided.entry(why).or_default() += 1,
-                        }
-                        if originals.count() == MAX_IDS {
-                            self.require_archived(std::mem::take(&mut originals))?;
-                        }
-                    }
-                    *counts.of(view) += page.entries.len() as u64;
+                    *counts.of(view) += self.count_page(page, &mut originals, &mut undecided)?;
                 }
             }
             // The selection may have ruled out entries without reading them.
             self.change(|job| job.among = job.looked_at);
         }
+        let mut next = matches!(self.role, DeleteRole::Whole(_)).then_some(Seq::new(0));
+        while let Some(page) = self.next_page_at_peers(&mut next)? {
+            self.change(|job| job.among += page.looked_at);
+            counts.waiting += self.count_page(page, &mut originals, &mut undecided)?;
+        }
         let named = BTreeSet::from_iter(&self.selection.filter.entries).len() as u64;
-        let why = "a named entry is gone, or does not match the rest of the selection";
+        let why = "a named entry is gone, belongs to another store, or does not match the rest of the selection";
         let missing = named.saturating_sub(counts.total());
         self.fail(EntryOutcome::NotFound.as_str(), missing, why);
         self.require_archived(originals)?;
@@ -105,6 +99,28 @@ impl DeleteWorker {
             self.name_undecided(why, count);
         }
         Ok(counts)
+    }
+
+    /// Notes the originals of the selected entries, and the entries that are not decided. Returns how many
+    /// entries are selected. `required` has the originals that decide if the archive has them.
+    fn count_page(
+        &mut self,
+        page: SelectedPage,
+        required: &mut Originals,
+        undecided: &mut BTreeMap<Undecided, u64>,
+    ) -> Result<u64, ControlError> {
+        self.change(|job| job.looked_at += page.looked_at);
+        self.add_originals(&page.entries, &Originals::default())?;
+        for why in page.undecided {
+            match why {
+                Undecided::UnlessArchived(id) => required.add(Original::Id(id))?,
+                _ => *undecided.entry(why).or_default() += 1,
+            }
+            if required.count() == MAX_IDS {
+                self.require_archived(std::mem::take(required))?;
+            }
+        }
+        Ok(page.entries.len() as u64)
     }
 
     /// `erased` has the originals that are gone already.
@@ -126,11 +142,7 @@ impl DeleteWorker {
                            they may still be delivered. Run the same delete again later";
                 self.note(format!("{}: {why}", EntryOutcome::BeingSent.as_str()));
                 let results = left.entries.into_iter();
-                self.report(
-                    &key,
-                    View::Queue,
-                    results.map(|it| (it, EntryOutcome::BeingSent)),
-                );
+                self.report(View::Queue, results.map(|it| (it, EntryOutcome::BeingSent)));
             }
             let why = "they are only in memory, because their queue is full or their destination is \
                        slow; they may still be delivered. Run the same delete again later";
@@ -139,39 +151,40 @@ impl DeleteWorker {
         Ok(())
     }
 
-    /// Only the replica that owns a queue can change it.
-    pub(super) fn count_at_peers(&mut self) -> Result<(), ControlError> {
-        let shared = self.shared.clone();
-        let Some(peers) = shared.peers.get().filter(|_| shared.runtime.is_delivering) else {
-            return Ok(());
+    /// Counts the selected messages that still wait at other replicas, and keeps their matches in the archive.
+    pub(super) fn count_left_at_peers(&mut self) -> Result<u64, ControlError> {
+        let (mut next, mut count) = (Some(Seq::new(0)), 0);
+        while let Some(page) = self.next_page_at_peers(&mut next)? {
+            count += page.entries.len() as u64;
+            let messages = page.entries.iter().flat_map(|entry| &entry.message);
+            self.still_needed
+                .extend(messages.filter_map(|it| self.selection.match_behind(it)));
+        }
+        Ok(count)
+    }
+
+    /// Reads the messages that wait at other replicas, from the number `next` on.
+    fn next_page_at_peers(
+        &self,
+        next: &mut Option<Seq>,
+    ) -> Result<Option<SelectedPage>, ControlError> {
+        let Some((peers, from)) = self.shared.running_peers().zip(*next) else {
+            return Ok(None);
         };
-        let (mut next, mut count, mut replicas) = (Some(Seq::new(0)), 0, BTreeSet::new());
-        while let Some(from) = next {
-            let page = self.wait(peers.read(from, PAGE_LIMIT))??;
-            next = page.next;
-            for (key, entry) in page.entries {
-                let name = shared.runtime.name_of(&key);
-                let view = entry
-                    .deferred
-                    .as_ref()
-                    .map_or(View::Queue, |_| View::Deferred);
-                if entry.dead_letter.is_none()
-                    && self.selection.includes(view)
-                    && self.selects_binding(&name, &key)
-                    && self.selects(&name, &entry) == Some(true)
-                {
-                    count += 1;
-                    let stored = entry.message.as_deref().ok();
-                    let behind = stored.and_then(|it| self.selection.match_behind(it));
-                    self.still_needed.extend(behind);
-                    replicas.extend(entry.replica);
-                }
+        let read = self.wait(peers.read(from, PAGE_LIMIT))??;
+        *next = read.next;
+        let mut page = SelectedPage::default();
+        for (key, entry) in read.entries {
+            let name = self.shared.runtime.name_of(&key);
+            let view = entry
+                .deferred
+                .as_ref()
+                .map_or(View::Queue, |_| View::Deferred);
+            if self.selection.includes(view) && self.selects_binding(&name, &key) {
+                self.add_to_page(&name, entry, &mut page);
             }
         }
-        let replicas = Vec::from_iter(replicas).join(", ");
-        let why = format!("run the same delete at {replicas} too");
-        self.fail("at_other_replica", count, &why);
-        Ok(())
+        Ok(Some(page))
     }
 
     /// Checks that the selected route or binding exists, or has a queue.
@@ -254,21 +267,25 @@ impl DeleteWorker {
             {
                 return Err(failure.clone().into());
             }
-            (reader.after, page.looked_at) = (Some(entry.seq), page.looked_at + 1);
-            match self.selects(reader.binding, &entry) {
-                Some(true) => page.entries.push(entry),
-                Some(false) => page
-                    .undecided
-                    .extend(entry.message.iter().filter_map(|stored| {
-                        let message = (&**stored, Some(facts_of(&entry)));
-                        self.selection
-                            .undecided(&self.shared, reader.binding, message)
-                    })),
-                None => page.undecided.push(Undecided::Damaged),
-            }
+            reader.after = Some(entry.seq);
+            self.add_to_page(reader.binding, entry, &mut page);
         }
         reader.left = reader.left.saturating_sub(page.looked_at);
         Ok((page.looked_at > 0).then_some(page))
+    }
+
+    fn add_to_page(&self, binding: &BindingKey, entry: StoredEntry, page: &mut SelectedPage) {
+        page.looked_at += 1;
+        match self.selects(binding, &entry) {
+            Some(true) => page.entries.push(entry),
+            Some(false) => page
+                .undecided
+                .extend(entry.message.iter().filter_map(|stored| {
+                    let message = (&**stored, Some(facts_of(&entry)));
+                    self.selection.undecided(&self.shared, binding, message)
+                })),
+            None => page.undecided.push(Undecided::Damaged),
+        }
     }
 
     fn add_originals(
@@ -329,7 +346,7 @@ impl DeleteWorker {
                 };
                 for entry in busy {
                     if let Some(stored) = entry.message.ok().filter(|it| is_old(it)) {
-                        left.entries.insert(entry.seq);
+                        left.entries.insert(EntryId::new(key, entry.seq, stored.id));
                         left.matches.extend(self.selection.match_behind(&stored));
                     }
                 }
@@ -369,8 +386,10 @@ impl DeleteWorker {
                 (entries, Vec::new())
             }
         };
-        let results = dropped.iter().map(|it| (it.seq, EntryOutcome::Deleted));
-        self.report(key, View::Queue, results);
+        let results = dropped
+            .iter()
+            .map(|it| (EntryId::of(key, it), EntryOutcome::Deleted));
+        self.report(View::Queue, results);
         Ok(busy)
     }
 
@@ -398,9 +417,11 @@ impl DeleteWorker {
         let outcomes = self.runtime.block_on(async {
             let mut begun = Vec::new();
             for entry in &entries {
-                let (binding, seq) = (key.clone(), entry.seq);
-                let id = EntryId { binding, seq };
-                begun.push(self.shared.begin_move(&id, DeadLetterAction::Delete).await);
+                let (id, delete) = (
+                    EntryId::of(key, entry),
+                    DeadLetterAction::Delete { exists: true },
+                );
+                begun.push(self.shared.begin_move(&id, delete).await);
             }
             let timed_out = async {
                 self.cancelled.cancelled().await;
@@ -424,24 +445,15 @@ impl DeleteWorker {
                 EntryOutcome::StoreFailed(Some(why)) => failure = Some(why.clone().into()),
                 _ => failure = Some(ControlError::Stopping),
             }
-            results.push((entry.seq, outcome));
+            results.push((EntryId::of(key, &entry), outcome));
         }
-        self.report(key, View::DeadLetters, results.into_iter());
+        self.report(View::DeadLetters, results.into_iter());
         failure.map_or(Ok(moved), Err)
     }
 
     /// Counts the results of entries, and tells the observer.
-    fn report(
-        &self,
-        key: &BindingKey,
-        view: View,
-        results: impl Iterator<Item = (Seq, EntryOutcome)>,
-    ) {
-        let result = |(seq, outcome)| {
-            let binding = key.clone();
-            let id = EntryId { binding, seq };
-            EntryResult { id, outcome }
-        };
+    fn report(&self, view: View, results: impl Iterator<Item = (EntryId, EntryOutcome)>) {
+        let result = |(id, outcome)| EntryResult { id, outcome };
         let results: Vec<_> = results.map(result).collect();
         self.change(|job| {
             let done = job.count(&results);

@@ -96,7 +96,7 @@ impl OriginalIds<'_> {
     }
 
     fn add_letter(&mut self, letter: &DeadLetter) -> Result<(), ControlError> {
-        let facts = Some((letter.id.seq, Some(&letter.info)));
+        let facts = Some((letter.id.seq, letter.id.tag, Some(&letter.info)));
         if !self.selection.matches_entry(self.binding, facts)
             || !self.was_counted(letter.info.last_refusal)
         {

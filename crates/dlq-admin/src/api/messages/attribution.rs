@@ -51,15 +51,14 @@ fn acted_on(place: &MessageLocation) -> Option<(&EntryId, Timestamp)> {
 
 fn describe(place: &MessageLocation, actions: &[OperatorAction]) -> Option<String> {
     let (entry, since) = acted_on(place)?;
-    let entry = entry.to_string();
     let who = |outcomes: &[(&str, &str)]| {
         let groups = actions.iter().flat_map(|action| {
-            action.groups_of(&entry).filter_map(move |group| {
+            action.groups_of(entry).filter_map(move |group| {
                 let (_, verb) = outcomes.iter().find(|(name, _)| *name == group.outcome)?;
                 Some((&action.actor, verb, group.at))
             })
         });
-        // A new store uses the numbers of entries again.
+        // Version 0.2.0 has recorded only the numbers of entries, and a new store uses these again.
         let distance = |at: Timestamp| at.as_millis().abs_diff(since.as_millis());
         let (actor, verb, at) = groups.min_by_key(|(.., at)| distance(*at))?;
         let offline = if actor.offline { " (offline)" } else { "" };

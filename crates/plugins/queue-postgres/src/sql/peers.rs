@@ -1,5 +1,4 @@
-//! Reading the messages that wait at other replicas, for a search. This changes nothing, and needs
-//! no lease.
+//! Reading the messages of all replicas, for a search. This changes nothing, and needs no lease.
 
 use std::collections::{BTreeMap, HashMap};
 use std::ops::RangeInclusive;
@@ -72,6 +71,32 @@ impl PostgresDatabase {
                      LOCK TABLE ONLY bridge_message IN ACCESS SHARE MODE";
         self.query_after(begin, async |connection: Arc<Connection>| {
             read_page(&connection, which, from.get(), limit, &place).await
+        })
+        .await
+    }
+
+    /// The keys of the queues of `bridge` that have dead letters.
+    ///
+    /// # Errors
+    /// The database cannot be read.
+    pub async fn with_dead_letters(&self, bridge: &str) -> Result<Vec<BindingKey>, StoreError> {
+        // Each step takes the next binding from the index. `DISTINCT` would read all dead letters.
+        let next =
+            "SELECT min(binding) FROM bridge_kept WHERE bridge = $1 AND place = 'dead_letter'";
+        let statement = format!(
+            "WITH RECURSIVE found (name) AS ({next} UNION ALL \
+                 SELECT ({next} AND binding > name) FROM found WHERE name IS NOT NULL) \
+             SELECT name FROM found WHERE name IS NOT NULL"
+        );
+        self.query(async |connection: Arc<Connection>| {
+            let rows = connection
+                .query_typed(&statement, &[(&bridge, Type::TEXT)])
+                .await?;
+            let mut found = Vec::new();
+            for row in rows {
+                found.extend(keys(row.try_get(0)?));
+            }
+            Ok(found)
         })
         .await
     }

@@ -557,8 +557,9 @@ impl Reporter {
             entry.topic.as_ref(),
             info,
         );
+        let id = entry.message.id;
         self.watchers
-            .notify(entry.message.id, WatchResult::Dead(seq, info.reason));
+            .notify(id, WatchResult::Dead(seq, id, info.reason));
     }
 
     fn record(

@@ -13,8 +13,8 @@ use tokio::sync::oneshot;
 pub enum WatchResult {
     /// The destination accepted it.
     Delivered,
-    /// It is a dead letter with this number.
-    Dead(Seq, Reason),
+    /// It is a dead letter with this number and this message id.
+    Dead(Seq, MessageId, Reason),
     /// It is deferred: the broker refused it, or an older message of its topic.
     Deferred,
     /// A policy dropped it.

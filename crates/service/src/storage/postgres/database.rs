@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
 
-use bridge_core::{BoxFuture, PeerPage, PeerQueues, ReadLimit, Seq, StateStore, StoreError};
+use bridge_core::{
+    BindingKey, BoxFuture, PeerPage, PeerQueues, ReadLimit, Seq, StateStore, StoreError,
+};
 use bridge_lease::PostgresLease;
 use bridge_postgres::{ConnectError, PostgresState};
 use bridge_queue::{BindingInfo, JournalSnapshot, lock_folder};
@@ -154,7 +156,7 @@ pub fn shared_messages(config: &Config) -> Option<Arc<dyn PeerQueues>> {
     }))
 }
 
-/// The messages in the database that the store of this process does not read.
+/// The messages of all replicas in the database.
 struct PostgresPeers {
     database: Arc<PostgresDatabase>,
     bridge: String,
@@ -163,14 +165,34 @@ struct PostgresPeers {
     own_queues: Option<Box<dyn Fn() -> Vec<String> + Send + Sync>>,
 }
 
-impl PeerQueues for PostgresPeers {
-    fn read(&self, from: Seq, limit: ReadLimit) -> BoxFuture<'_, Result<PeerPage, StoreError>> {
+impl PostgresPeers {
+    fn read_except(
+        &self,
+        except: Vec<String>,
+        from: Seq,
+        limit: ReadLimit,
+    ) -> BoxFuture<'_, Result<PeerPage, StoreError>> {
         let which = PeerSelection {
             bridge: self.bridge.clone(),
-            except: self.own_queues.iter().flat_map(|own| own()).collect(),
+            except,
             dead_letters: self.own_queues.is_none(),
         };
         Box::pin(async move { self.database.read_peers(&which, from, limit).await })
+    }
+}
+
+impl PeerQueues for PostgresPeers {
+    fn read(&self, from: Seq, limit: ReadLimit) -> BoxFuture<'_, Result<PeerPage, StoreError>> {
+        let own = self.own_queues.iter().flat_map(|own| own());
+        self.read_except(own.collect(), from, limit)
+    }
+
+    fn read_all(&self, from: Seq, limit: ReadLimit) -> BoxFuture<'_, Result<PeerPage, StoreError>> {
+        self.read_except(Vec::new(), from, limit)
+    }
+
+    fn with_dead_letters(&self) -> BoxFuture<'_, Result<Vec<BindingKey>, StoreError>> {
+        Box::pin(self.database.with_dead_letters(&self.bridge))
     }
 }
 

@@ -264,10 +264,6 @@ impl Store for ReplicaQueues {
 }
 
 impl Replicas for ReplicaQueues {
-    fn instance(&self) -> &str {
-        &self.owner.replica
-    }
-
     fn exchange_state<'a>(
         &'a self,
         shown: &'a str,
