@@ -231,12 +231,12 @@ impl TransportProvider for Mqtt {
         bridge: &BridgeContext<'_>,
     ) -> Vec<(Name, ConfiguredSession)> {
         let mut taken = TakenNames::default();
+        let mut sources = sessions.iter().flat_map(|session| &session.sources);
+        let is_group = sources.any(|source| source.shared().next().is_some());
         let read = |session: &&SessionSection<'_>| {
             let checked = read_session(session, bridge)?;
-            Some((
-                session.name.clone(),
-                checked.check_use(session, bridge, &mut taken),
-            ))
+            checked.warn_of_replicas(session, bridge, is_group);
+            Some((session.name.clone(), checked.check_use(session, &mut taken)))
         };
         sessions.iter().filter_map(read).collect()
     }

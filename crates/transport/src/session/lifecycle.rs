@@ -439,7 +439,8 @@ impl SessionLifecycle {
              bridge with another `lease`, or another program; give it its own client_id"
         } else if self.shares.load(Ordering::Relaxed) {
             "two replicas run with the same client_id, but in a `$share` subscription each needs \
-             its own; set `client_id_suffix: hostname` (or `nonce`). Messages that wait for the old \
+             its own; set `client_id_suffix: hostname`, `session_mode: persistent` and \
+             `assert_stable_client_identity: true`. Messages that wait for the old \
              client id stay at the broker: see \"Scaling out and standing by\" in the book"
         } else {
             "two replicas run with the same client_id, and disconnect each other; set \

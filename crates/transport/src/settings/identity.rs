@@ -126,12 +126,13 @@ impl IdentitySection {
             ),
             (Mode::Persistent, Some(Suffix::Nonce)) => key.error(
                 "a persistent session needs a stable client id, but a nonce is new at each start",
-                "use `session_mode: ephemeral`, or remove `client_id_suffix`",
+                "if the hostname never changes, use `client_id_suffix: hostname` with `assert_stable_client_identity: true`; \
+                 otherwise use `session_mode: exclusive` without a suffix",
             ),
             (Mode::Persistent, Some(Suffix::Hostname)) if !is_asserted => key.error(
                 "a persistent session needs a stable client id, but a hostname may change",
-                "add `assert_stable_client_identity: true` if the hostname never changes (as in a StatefulSet), \
-                 or use `session_mode: ephemeral`",
+                "add `assert_stable_client_identity: true` if the hostname never changes (as in a StatefulSet); \
+                 otherwise use `session_mode: exclusive` without a suffix",
             ),
             // `false` is the default. It confirms nothing, and may be in the file.
             (_, None) if is_asserted => section.no_effect(
@@ -171,12 +172,12 @@ fn resolve(key: &Cursor<'_>, suffix: Suffix) -> Option<String> {
         });
     let name = key.accept(
         name.map_err(|why| format!("the hostname cannot be used: {why}")),
-        "use another `client_id_suffix`, or write the complete client id",
+        "give the machine a hostname, or write the complete client id without a suffix",
     )?;
     if name == "localhost" || name.starts_with("localhost.") {
         key.warn(
             format_args!("the hostname is `{name}`, which many machines have"),
-            "give each machine its own hostname, or use `client_id_suffix: nonce`",
+            "give each machine its own hostname",
         );
     }
     Some(name)

@@ -19,6 +19,10 @@ use crate::publish::pool::MAX_BUFFERED;
 /// The largest number of filters that are compared with each other. This is only for a warning.
 const MAX_COMPARED: usize = 1_000;
 
+/// The lines with which each member of a group keeps its messages during a restart.
+const DURABLE_MEMBER: &str = "`client_id_suffix: hostname`, `session_mode: persistent` and \
+                              `assert_stable_client_identity: true`";
+
 /// A session whose own fields are checked.
 pub(super) struct CheckedSession {
     pub(super) config: SessionConfig,
@@ -65,7 +69,6 @@ impl CheckedSession {
     pub(super) fn check_use(
         self,
         session: &SessionSection<'_>,
-        bridge: &BridgeContext<'_>,
         taken: &mut TakenNames,
     ) -> ConfiguredSession {
         let (config, section, roles) = (&self.config, &session.section, session.roles());
@@ -119,8 +122,8 @@ impl CheckedSession {
         self.warn_of_protocol(session);
         self.check_no_local(session);
         self.warn_of_overlaps(session);
-        self.warn_of_replicas(session, bridge);
         self.warn_of_copies(session);
+        self.warn_of_ephemeral_source(session);
         let (no_local, echoes) = self.no_local(session);
         ConfiguredSession {
             no_local,
@@ -309,6 +312,21 @@ impl CheckedSession {
         }
     }
 
+    /// Warns about a source whose session is ephemeral only because of its suffix.
+    fn warn_of_ephemeral_source(&self, session: &SessionSection<'_>) {
+        let is_default = self.mode == Mode::Ephemeral && !session.section.has("session_mode");
+        if is_default && session.roles().source {
+            session.section.key("client_id_suffix").warn(
+                "with a suffix, a session is ephemeral by default: the broker keeps nothing for it, so this source \
+                 loses messages when a replica restarts",
+                &format!(
+                    "if the hostnames never change, write {DURABLE_MEMBER}; otherwise use `session_mode: exclusive` \
+                     instead of the suffix; to accept the loss, write `session_mode: ephemeral`"
+                ),
+            );
+        }
+    }
+
     /// Warns about the first filter of each route that brings every message to all replicas.
     fn warn_of_copies(&self, session: &SessionSection<'_>) {
         if self.suffix.is_none() {
@@ -325,14 +343,20 @@ impl CheckedSession {
                 item.warn(
                     "with `client_id_suffix` and without `$share`, each replica receives and sends every message of this filter",
                     "write `$share/<group>/` before the filter, or use `session_mode: exclusive` instead of the suffix; if each \
-                     replica needs every message, write a variable such as `${HOSTNAME}` in `client_id` instead of the suffix",
+                     replica needs every message, and its hostname never changes, write `${HOSTNAME}` in `client_id` instead of the suffix",
                 );
             }
         }
     }
 
     /// Warns about shared subscriptions and a shared store if all replicas have the same client id.
-    fn warn_of_replicas(&self, session: &SessionSection<'_>, bridge: &BridgeContext<'_>) {
+    /// `is_group` says whether any session of the file has a shared subscription.
+    pub(super) fn warn_of_replicas(
+        &self,
+        session: &SessionSection<'_>,
+        bridge: &BridgeContext<'_>,
+        is_group: bool,
+    ) {
         // A client id such as `plant-${POD_NAME}` differs between replicas.
         let differs = self.suffix.is_some() || session.section.at("client_id").has_variable();
         let shared: Vec<_> = session
@@ -353,18 +377,34 @@ impl CheckedSession {
                          would connect as `{}`, and disconnect each other",
                         self.config.client_id
                     ),
-                    "add `client_id_suffix: nonce` or `hostname`; if there is only one replica, remove \
-                     `$share/<group>/`",
+                    &format!(
+                        "write {DURABLE_MEMBER} in the session, and give each replica a hostname that never changes; \
+                         if there is only one replica, remove `$share/<group>/`"
+                    ),
                 );
             }
         }
-        if bridge.has_shared_store && shared.is_empty() && self.mode != Mode::Exclusive && !differs
+        if (bridge.has_shared_store || is_group)
+            && shared.is_empty()
+            && self.mode != Mode::Exclusive
+            && !differs
         {
+            let remedy = if session.sources.is_empty() {
+                "add `client_id_suffix: hostname` or `nonce`".to_owned()
+            } else {
+                format!(
+                    "add `session_mode: exclusive`; or use `$share` filters, and write {DURABLE_MEMBER}"
+                )
+            };
+            let cause = if bridge.has_shared_store {
+                "`store.postgres`"
+            } else {
+                "`$share`"
+            };
             session.section.key("client_id").warn(
-                "`store.postgres` is for several replicas, but all that share this file would connect with \
-                 this client id, and disconnect each other",
-if session.sources.is_empty() { "add `client_id_suffix: hostname` or `nonce`" } else {
-"add `session_mode: exclusive`, or use `$share` filters and add `client_id_suffix: hostname`" },
+                format_args!("{cause} is for several replicas, but all that share this file would connect with \
+                 this client id, and disconnect each other"),
+                &remedy,
             );
         }
     }

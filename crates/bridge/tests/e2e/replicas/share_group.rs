@@ -376,3 +376,50 @@ async fn a_graceful_stop_of_a_replica_with_a_small_queue_loses_nothing() {
 async fn a_graceful_stop_of_a_replica_in_outbox_mode_loses_nothing() {
     one_of_three_is_stopped_amid("outbox", "", true).await;
 }
+
+#[tokio::test]
+async fn with_the_advice_of_check_a_member_loses_nothing_during_a_restart() {
+    let (broker, folder) = (Mosquitto::start().await, tempfile::tempdir().unwrap());
+    let (path, port) = (folder.path().join("bridge.yaml"), PortLease::take());
+    let environment = [
+        ("BRIDGE_DATA", "data".to_owned()),
+        ("BRIDGE_MONITOR_PORT", port.port().to_string()),
+    ];
+    let check = |identity: &str| {
+        std::fs::write(&path, file(&broker, identity)).unwrap();
+        let mut check = std::process::Command::new(BRIDGE);
+        let output = check
+            .arg("check")
+            .arg(&path)
+            .envs(environment.clone())
+            .output();
+        String::from_utf8(output.unwrap().stdout).unwrap()
+    };
+    assert!(check("client_id_suffix: hostname").contains("loses messages"));
+    let said = check("keep_alive: 60s")
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ");
+    let (_, help) = said.split_once("help:").unwrap_or_else(|| panic!("{said}"));
+    let advice = help
+        .split('`')
+        .skip(1)
+        .step_by(2)
+        .filter(|it| it.contains(": "));
+    assert!(!check(&advice.collect::<Vec<_>>().join(", ")).contains("loses messages"));
+
+    let start = || {
+        let bridge = plain(0, &path).monitor_port(port.port());
+        environment
+            .iter()
+            .fold(bridge, |it, (name, value)| it.env(name, value))
+            .start()
+    };
+    let mut bridge = start().await;
+    bridge.sigterm();
+    assert!(bridge.wait().await.success());
+    let collector = MessageCollector::start(broker.port(), "out/#").await;
+    crate::fixture::publish(broker.port(), (0..100).map(|n| numbered("in", n, 64))).await;
+    let _bridge = start().await;
+    collector.until(100, TIMEOUT).await;
+}

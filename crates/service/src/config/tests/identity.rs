@@ -21,13 +21,18 @@ fn session(fields: &str, filters: &str) -> String {
     } else {
         ""
     };
+    let of_member = if filters.contains("$share") {
+        "-${POD:-0}"
+    } else {
+        ""
+    };
     format!(
         "bridge: {{ id: b }}\n\
          data_dir: d\n\
          {lease}\
          sessions:\n\
          \x20 a: {{ url: mqtt://localhost, client_id: a{fields} }}\n\
-         \x20 b: {{ url: mqtt://other, client_id: b }}\n\
+         \x20 b: {{ url: mqtt://other, client_id: \"b{of_member}\" }}\n\
          routes:\n\
          \x20 r: {{ from: {{ session: a, topics: [{filters}] }}, bindings: {{ out: {{ session: b }} }} }}\n"
     )
@@ -108,8 +113,8 @@ fn a_shared_subscription_wants_client_ids_that_differ() {
         assert!(warned[0].contains("would connect as `a`"), "{warned:?}");
     }
     for differing in [
-        ", client_id_suffix: nonce",
-        ", client_id_suffix: hostname",
+        ", client_id_suffix: nonce, session_mode: ephemeral",
+        ", client_id_suffix: hostname, session_mode: ephemeral",
         ", session_mode: persistent, client_id_suffix: hostname, assert_stable_client_identity: true",
     ] {
         assert_eq!(shared(differing), Vec::<String>::new(), "{differing}");
@@ -121,9 +126,41 @@ fn a_shared_subscription_wants_client_ids_that_differ() {
 }
 
 #[test]
+fn the_destination_of_a_group_wants_client_ids_that_differ() {
+    let group = session(
+        ", client_id_suffix: hostname, session_mode: ephemeral",
+        "$share/g/x",
+    );
+    let warned = warnings(&group.replace("-${POD:-0}", ""));
+    assert_eq!(warned.len(), 1, "{warned:?}");
+    assert!(warned[0].contains("disconnect each other"), "{warned:?}");
+}
+
+#[test]
+fn a_source_that_is_ephemeral_by_default_gets_a_warning() {
+    for suffix in ["hostname", "nonce"] {
+        let warned = warnings(&session(
+            &format!(", client_id_suffix: {suffix}"),
+            "$share/g/x",
+        ));
+        assert_eq!(warned.len(), 1, "{warned:?}");
+        assert!(
+            warned[0].contains("loses messages when a replica restarts"),
+            "{warned:?}"
+        );
+    }
+    let destination =
+        session("", "x").replace("client_id: \"b\"", "client_id: b, client_id_suffix: nonce");
+    assert_eq!(warnings(&destination), Vec::<String>::new());
+}
+
+#[test]
 fn a_source_with_a_suffix_needs_shared_subscriptions() {
     for (filters, expected) in [("x, k", 1), ("$share/g/x, k", 1), ("\"x/${POD:-0}\"", 0)] {
-        let warned = warnings(&session(", client_id_suffix: hostname", filters));
+        let warned = warnings(&session(
+            ", client_id_suffix: hostname, session_mode: ephemeral",
+            filters,
+        ));
         assert_eq!(warned.len(), expected, "{filters}: {warned:?}");
         assert!(warned.iter().all(|it| it.contains("without `$share`")));
     }
@@ -206,7 +243,10 @@ impl Host for Odd {
 
 /// The errors (`true`) and warnings (`false`) on such a machine.
 fn said_on(host: &dyn Host, suffix: &str) -> Vec<(bool, String)> {
-    let text = session(&format!(", client_id_suffix: {suffix}"), "$share/g/x");
+    let text = session(
+        &format!(", client_id_suffix: {suffix}, session_mode: ephemeral"),
+        "$share/g/x",
+    );
     let source = SourceFile::decode("bridge.yaml".to_owned(), text.into());
     let (_, report) = Registry::default().validate_source(source, Path::new("bridge.yaml"), host);
     let errors = report.errors().map(|d| (true, d.message.clone()));
