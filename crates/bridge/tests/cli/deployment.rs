@@ -2,6 +2,7 @@
 //! parts say of one another, and by `mqtt-bridge check`.
 
 mod compose;
+mod ecs;
 mod helm;
 mod image;
 mod kubernetes;

@@ -2,6 +2,8 @@
 //! `cargo xtask containers` runs these tests.
 
 mod compose;
+#[cfg(feature = "postgres")]
+mod ecs;
 mod examples;
 mod release;
 #[cfg(feature = "kubernetes")]

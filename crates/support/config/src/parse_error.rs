@@ -5,6 +5,8 @@
 pub(crate) enum ParseError {
     #[error("the file cannot be read: {0}")]
     CannotRead(String),
+    #[error("the environment variable `{0}` is not set")]
+    NoVariable(String),
     #[error("this is a directory, not a file")]
     Directory,
     #[error("the file {0}")]
@@ -52,6 +54,7 @@ impl ParseError {
             Self::CannotRead(_) => {
                 "name the file with -c or BRIDGE_CONFIG; the default is ./bridge.yaml, else /etc/mqtt-bridge/bridge.yaml"
             }
+            Self::NoVariable(_) => "set it to the text of the configuration",
             Self::Directory => "name the file in it, for example `bridge.yaml`",
             Self::NotUtf8 => "save it as UTF-8",
             Self::Empty => "begin with config/minimal.yaml, or see `mqtt-bridge schema`",

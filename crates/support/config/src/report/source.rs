@@ -1,5 +1,6 @@
 //! The text of a configuration file, with the positions of its bytes and the parts that are secret.
 
+use std::ffi::OsString;
 use std::fmt;
 use std::ops::Range;
 use std::path::Path;
@@ -46,12 +47,12 @@ impl SourceFile {
         }
     }
 
-    /// Reads `path`, which may be a pipe.
+    /// Reads `path`, which may be a pipe. The path `env:NAME` stands for the environment variable `NAME`.
     ///
     /// # Errors
     /// The file cannot be read, is larger than 1 MiB, or is not UTF-8.
     pub fn read(path: &Path) -> Result<Self, ConfigErrors> {
-        Self::from_content(path, file::read_argument(path, MAX_BYTES))
+        Self::read_with(path, file::read_argument)
     }
 
     /// Like [`Self::read`], for a file that is read again and again, and so cannot be a pipe.
@@ -59,22 +60,31 @@ impl SourceFile {
     /// # Errors
     /// As for [`Self::read`].
     pub fn read_regular(path: &Path) -> Result<Self, ConfigErrors> {
-        Self::from_content(path, file::read(path, MAX_BYTES))
+        Self::read_with(path, file::read)
     }
 
-    fn from_content(
+    fn read_with(
         path: &Path,
-        content: Result<Vec<u8>, ReadFileError>,
+        read_file: fn(&Path, u64) -> Result<Vec<u8>, ReadFileError>,
     ) -> Result<Self, ConfigErrors> {
         let name = path.display().to_string();
-        let error = match content {
-            Ok(bytes) => return Self::decode(name, bytes),
-            Err(ReadFileError::Directory) => ParseError::Directory,
-            Err(ReadFileError::Io(error)) => ParseError::CannotRead(error.to_string()),
-            Err(other) => ParseError::Unusable(other.to_string()),
+        let content = match name.strip_prefix("env:") {
+            Some(variable) => std::env::var_os(variable)
+                .map(OsString::into_encoded_bytes)
+                .ok_or_else(|| ParseError::NoVariable(variable.to_owned())),
+            None => read_file(path, MAX_BYTES).map_err(|error| match error {
+                ReadFileError::Directory => ParseError::Directory,
+                ReadFileError::Io(error) => ParseError::CannotRead(error.to_string()),
+                other => ParseError::Unusable(other.to_string()),
+            }),
         };
-        let source = Self::new(name, String::new());
-        Err(ConfigErrors(Report::single(source, 0..0, &error)))
+        match content {
+            Ok(bytes) => Self::decode(name, bytes),
+            Err(error) => {
+                let source = Self::new(name, String::new());
+                Err(ConfigErrors(Report::single(source, 0..0, &error)))
+            }
+        }
     }
 
     /// Takes `bytes` as UTF-8, with or without a byte order mark.
