@@ -54,6 +54,9 @@ limits:
 #     # How long the lease of a replica lasts without a renewal. After a crash, another replica sends its messages after
 #     # about this time.
 #     lease_ttl: 15s
+#     # How long a member of a `$share` group may be away. Then another member ends its subscriptions, and receives the
+#     # messages that the broker has kept for it.
+#     member_timeout: 30s
 
 # The trail: a record of what happened to each message. `mqtt-bridge find` searches it. It contains no payloads.
 # It is in `data_dir`, or with `store.postgres` in that database. `trail: off` turns it off.

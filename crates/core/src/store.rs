@@ -534,6 +534,11 @@ pub struct StoreUsage {
     pub deferred: Quantity,
     /// Dead letters.
     pub dead_letters: Quantity,
+    /// The waiting messages that another replica has received. Each of them may be queued, deferred or
+    /// become a dead letter, so each of these three bounds is raised by this amount (I41).
+    pub adopted: Quantity,
+    /// The dead letters of messages that another replica has received.
+    pub adopted_dead_letters: Quantity,
     /// When the oldest message of the queue was received.
     pub oldest: Option<Timestamp>,
     /// The number of the first entry of the queue. Puts without an answer have none yet.
@@ -561,6 +566,21 @@ impl Quantity {
         Self { entries: 1, bytes }
     }
 
+    /// The entries and bytes that are left without `other`; neither goes below zero.
+    #[must_use]
+    pub const fn saturating_sub(self, other: Self) -> Self {
+        Self {
+            entries: self.entries.saturating_sub(other.entries),
+            bytes: self.bytes.saturating_sub(other.bytes),
+        }
+    }
+
+    /// The lower number of entries, and the lower number of bytes.
+    #[must_use]
+    pub const fn min(self, other: Self) -> Self {
+        self.saturating_sub(self.saturating_sub(other))
+    }
+
     /// The same entries with about the size that they have on disk.
     #[must_use]
     pub const fn on_disk(self) -> Self {
@@ -581,6 +601,8 @@ impl AddAssign for StoreUsage {
         self.queue += other.queue;
         self.deferred += other.deferred;
         self.dead_letters += other.dead_letters;
+        self.adopted += other.adopted;
+        self.adopted_dead_letters += other.adopted_dead_letters;
         let oldest = self.oldest.into_iter().chain(other.oldest);
         self.oldest = oldest.min();
         self.first = self.first.into_iter().chain(other.first).min();
@@ -597,7 +619,7 @@ impl AddAssign for Quantity {
 }
 
 /// A number of entries and their bytes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, serde::Serialize, serde::Deserialize)]
 pub struct Quantity {
     /// The number of entries.
     pub entries: u64,
@@ -666,6 +688,17 @@ impl StoreUsage {
     /// How many messages are still to be sent: the queued and the deferred ones.
     pub const fn waiting(&self) -> u64 {
         self.queue.entries + self.deferred.entries
+    }
+
+    /// The part of the queue that the bounds of the binding count.
+    pub const fn own_queue(&self) -> Quantity {
+        self.queue.saturating_sub(self.adopted)
+    }
+
+    /// The part of the dead letters that the bounds of the binding count: see [`Self::adopted`].
+    pub const fn own_dead_letters(&self) -> Quantity {
+        let own = self.dead_letters.saturating_sub(self.adopted_dead_letters);
+        own.saturating_sub(self.adopted)
     }
 
     /// Whether the budget has room for `more` in the queue. An empty queue takes one message of any

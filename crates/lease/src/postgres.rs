@@ -22,7 +22,9 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use bridge_core::{BoxFuture, Clock, Name, StateStore};
-use bridge_postgres::{ConnectError, Connection, Connector, PostgresSettings, PostgresState};
+use bridge_postgres::{
+    ConnectError, Connection, Connector, PostgresSettings, PostgresState, QueryPool,
+};
 use parking_lot::{Mutex, MutexGuard};
 use tokio_postgres::Row;
 use tokio_postgres::types::{ToSql, Type};
@@ -43,7 +45,7 @@ use crate::store::{
 pub struct PostgresLease {
     connector: Arc<Connector>,
     clock: Arc<dyn Clock>,
-    connection: Arc<Mutex<Option<Connection>>>,
+    pool: QueryPool,
     observed: Mutex<ObservedRow>,
     /// A lease that nobody has held yet if the first connection of this store creates the table.
     beside: Mutex<Option<LeaseClaim>>,
@@ -78,7 +80,7 @@ impl PostgresLease {
         Self {
             connector: Arc::new(Connector::new(settings)),
             clock,
-            connection: Arc::default(),
+            pool: QueryPool::new(1),
             observed: Mutex::new(ObservedRow {
                 version: ObservedValue::new(),
                 needed: Duration::ZERO,
@@ -89,14 +91,19 @@ impl PostgresLease {
         }
     }
 
-    /// For another lease in the same database, over the same connection. So only one of them should
-    /// be used at a time. It does not rely on the clock of the database: a lease that its holder has
-    /// not given back is observed for its whole `ttl` first.
-    pub fn with_same_connection(&self) -> Self {
+    /// Uses the connections of `pool`. Requests may then wait for others, so this is only for a lease
+    /// that is not renewed.
+    pub fn in_pool(self, pool: QueryPool) -> Self {
+        Self { pool, ..self }
+    }
+
+    /// For another lease in the same database, with the same pool. It does not rely on the clock of the
+    /// database: a lease that its holder has not given back is observed for its whole `ttl` first.
+    pub fn with_same_pool(&self) -> Self {
         let lease = Self {
             connector: self.connector.clone(),
             clock: self.clock.clone(),
-            connection: self.connection.clone(),
+            pool: self.pool.clone(),
             observed: Mutex::new(ObservedRow {
                 version: ObservedValue::new(),
                 needed: Duration::ZERO,
@@ -159,15 +166,12 @@ impl PostgresLease {
         self.change(claim, statements::FORGET, token, false).await
     }
 
-    /// Takes the connection out of `self`. The caller puts it back with `return_connection` after the request
-    /// was answered. If the request is dropped, the connection closes with it.
     async fn connection(
         &self,
         ttl: Duration,
         first: Option<&LeaseClaim>,
     ) -> Result<Connection, LeaseStoreError> {
-        let kept = self.connection.lock().take();
-        if let Some(connection) = kept.filter(Connection::is_usable) {
+        if let Some(connection) = self.pool.take() {
             return Ok(connection);
         }
         let beside = self.beside().clone();
@@ -182,10 +186,6 @@ impl PostgresLease {
         self.beside.lock()
     }
 
-    fn return_connection(&self, connection: Connection) {
-        *self.connection.lock() = Some(connection);
-    }
-
     async fn rows(
         &self,
         ttl: Duration,
@@ -193,6 +193,7 @@ impl PostgresLease {
         statement: &str,
         parameters: &[(&(dyn ToSql + Sync), Type)],
     ) -> Result<Vec<Row>, LeaseStoreError> {
+        let _permit = self.pool.permit().await;
         let connection = self.connection(ttl, first).await?;
         let begin = session::begin(ttl);
         let rows = connection.run(&begin, statement, parameters).await;
@@ -200,7 +201,7 @@ impl PostgresLease {
         let rows = rows.map_err(|error| self.failure(&error))?;
         let is_primary = connection.check_timeline();
         is_primary.map_err(|failure| session::failure_at(self.to_string(), failure))?;
-        self.return_connection(connection);
+        self.pool.put(connection);
         Ok(rows)
     }
 

@@ -252,6 +252,7 @@ impl Journal {
             dead_letters: sum(dead, traffic.dead),
             oldest: head.or_else(|| traffic.received.front().copied()),
             first: first.map(Seq::new),
+            ..StoreUsage::default()
         }
     }
 }

@@ -47,6 +47,9 @@ pub(crate) const UNSETTLED_PARTS: u32 = 64 * 1024;
 /// well.
 const MIN_MESSAGE_PARTS: u32 = 16;
 
+/// How often a substitute looks whether the queues have room again.
+const ROOM_CHECK_INTERVAL: Duration = Duration::from_millis(100);
+
 /// The most that is taken from a source at once. A message counts once for each of its bindings.
 const MAX_RUN: ReadLimit = ReadLimit {
     entries: 64,
@@ -162,6 +165,8 @@ pub(crate) struct Intake {
     /// Records the messages that no binding gets, and has the archive.
     pub(crate) trail: Trail,
     pub(crate) taps: Taps,
+    /// Whether the source is a [substitute](crate::SubstituteIntake) beside the session's own.
+    pub(crate) is_substitute: bool,
     /// Signals that the intake has ended.
     pub(crate) _ended: DropGuard,
 }
@@ -228,7 +233,7 @@ impl Intake {
             biased;
             () = self.record_discarded() => {}
             _ = self.serve(&stop) => {}
-            () = self.run_timers() => {}
+            () = self.run_timers(), if !self.is_substitute => {}
         }
         self.store.resources().delay_puts(&self.session, None);
         self.session
@@ -335,7 +340,7 @@ impl Intake {
             // 5. Take the other messages that are ready. They go to the bindings without any wait,
             //    so the intake cannot be stopped, and no message can be left with the source, in
             //    between. This is skipped for steps and bundles, which may have to wait.
-            if begins_run && !routes.has_steps && !routes.unpacks {
+            if begins_run && !routes.has_steps && !routes.unpacks && !self.is_substitute {
                 let limit = self.run_limit(state.fan_out);
                 self.source.take_ready(&mut taken.run, limit);
                 taken.run_length = taken.run.len();
@@ -416,7 +421,12 @@ impl Intake {
     /// The next message of the source. Marks the subscriptions as owned at the start and after each
     /// change of routes.
     async fn next<'a>(&'a self, mut replaced: Pin<&mut Notified<'a>>) -> Option<Delivery> {
-        let mut next = pin!(async { self.source.next().await });
+        let mut next = pin!(async {
+            while self.is_substitute && !self.router.routes().leave_room() {
+                tokio::time::sleep(ROOM_CHECK_INTERVAL).await;
+            }
+            self.source.next().await
+        });
         loop {
             tokio::select! {
                 biased;

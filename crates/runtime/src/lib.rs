@@ -41,6 +41,7 @@ pub use route::spec::{
 };
 pub use runtime::{
     OfflineRuntime, Runtime, RuntimeFailure, RuntimeParts, RuntimeStartError, ShutdownReport,
+    SubstituteIntake,
 };
 pub use status::{BindingStatus, Budgets, LeaveFacts, RuntimeStatus, ServiceFacts, StatusReader};
 pub use steps::{ResendTrial, StepCounts, StepFailure, StepResult, StepTrial};

@@ -305,7 +305,7 @@ impl IndexLimits {
     /// How many more messages a binding may queue, and how many more dead letters it may make, if
     /// the index has `total` entries.
     fn room(&self, usage: &StoreUsage, total: u64) -> (u64, u64) {
-        let waiting = usage.queue.entries + usage.deferred.entries;
+        let waiting = usage.waiting().saturating_sub(usage.adopted.entries);
         let queue =
             (self.shared.saturating_sub(total)).max(self.guaranteed.saturating_sub(waiting));
         let own = (self.guaranteed_dead_letters).saturating_sub(usage.dead_letters.entries);

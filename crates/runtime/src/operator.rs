@@ -12,7 +12,9 @@ use tracing::info;
 pub use crate::delivery::binding::{
     BindingPurge, GiveUpError, InjectError, RunningBinding, inject,
 };
-pub use crate::delivery::lane::{LaneConfig, WatchReceiver, WatchResult};
+pub use crate::delivery::lane::{
+    DeliveryPath, DeliveryProgress, LaneConfig, WatchReceiver, WatchResult,
+};
 use crate::delivery::queues::{BindingQueues, NewestValues};
 use crate::memory::RuntimeMemory;
 pub use crate::reconcile::restore::resync;
@@ -126,6 +128,12 @@ impl RuntimeHandle {
     /// The name under which operators see the messages that are stored under this key.
     pub fn name_of(&self, stored: &BindingKey) -> BindingKey {
         self.queues.name_of(stored)
+    }
+
+    /// The keys under which the messages of a binding are stored.
+    pub fn stored_keys(&self, binding: &RunningBinding) -> Vec<BindingKey> {
+        let names = self.topology.names.current();
+        names.parts(&binding.queue_key).to_vec()
     }
 
     /// Pauses or resumes `binding` in this process. Returns whether this changes anything.

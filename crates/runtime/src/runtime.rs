@@ -21,6 +21,7 @@ use tracing::{error, info, warn};
 
 pub use self::offline::OfflineRuntime;
 use self::sources::IntakeHandle;
+pub use self::sources::SubstituteIntake;
 use crate::delivery::queues::BindingQueues;
 use crate::delivery::session::SinkSession;
 use crate::intake::IntakeStop;

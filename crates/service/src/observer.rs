@@ -422,6 +422,7 @@ pub fn describe(config: &Config) -> BridgeInfo {
                 .destination
                 .then(|| info.writer_id.unwrap_or_default()),
             mode: info.mode.unwrap_or_default().to_owned(),
+            is_exclusive: config.is_exclusive(name),
         }
     });
     BridgeInfo {

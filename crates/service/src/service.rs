@@ -20,6 +20,7 @@ use futures_util::future::OptionFuture;
 use tokio::runtime::Handle;
 use tokio::task::{JoinError, JoinSet, spawn_blocking};
 use tokio::time::{Instant, sleep_until, timeout};
+use tokio_util::sync::CancellationToken;
 use tracing::info;
 
 use crate::cluster::lease::Lease;
@@ -33,6 +34,7 @@ use crate::service::checkpoints::CheckpointTask;
 use crate::service::listener::ListenerTask;
 use crate::sessions::Sessions;
 use crate::sessions::drain::SourceDrain;
+use crate::sessions::substitute::Substitute;
 use crate::storage::OpenStore;
 use crate::storage::clock::ClockRecorder;
 use crate::storage::shared::{Replica, StoreChange};
@@ -53,6 +55,8 @@ pub struct Service {
     sessions: Sessions,
     /// The drains of sources under the configuration in use.
     drains: JoinSet<()>,
+    /// The drains of the sessions of absent members.
+    substitutes: SubstituteTasks,
     /// Tasks that run until the service stops.
     background: JoinSet<()>,
     runtime: Runtime,
@@ -71,6 +75,22 @@ pub struct Service {
     /// Stops the export of traces.
     traces: Option<BoxFuture<'static, ()>>,
     folder_writers: FolderWriters,
+}
+
+/// The tasks that drain the sessions of absent members.
+#[derive(Default)]
+struct SubstituteTasks {
+    tasks: JoinSet<()>,
+    stop: CancellationToken,
+}
+
+impl SubstituteTasks {
+    /// Ends the tasks in order, while the bindings still run.
+    async fn stop(&mut self) -> Result<(), JoinError> {
+        std::mem::take(&mut self.stop).cancel();
+        while self.tasks.join_next().await.transpose()?.is_some() {}
+        Ok(())
+    }
 }
 
 /// The threads that write to the data folder until they are dropped.
@@ -157,6 +177,7 @@ impl Service {
 
     async fn apply(&mut self, config: &Config) -> Result<(), ServiceError> {
         self.drains.shutdown().await;
+        self.substitutes.stop().await?;
         if let Some(lease) = &self.lease {
             lease.reconfigure(config);
         }
@@ -209,6 +230,13 @@ impl Service {
                 self.drains
                     .spawn(process_task(self.clock.clone(), draining));
             }
+            let (config, client_ids) = (self.observer.config(), &self.observer.client_ids);
+            let substitute =
+                Substitute::new(&config, name, &self.sessions, &self.runtime, client_ids);
+            if let Some(substitute) = substitute {
+                let draining = substitute.run(self.substitutes.stop.clone());
+                (self.substitutes.tasks).spawn(process_task(self.clock.clone(), draining));
+            }
         }
     }
 
@@ -227,6 +255,7 @@ impl Service {
                     }
                 },
                 Some(Err(panic)) = self.drains.join_next() => return panic.into(),
+                Some(Err(panic)) = self.substitutes.tasks.join_next() => return panic.into(),
                 Some(Err(panic)) = self.background.join_next() => return panic.into(),
                 Some(Ok(is_final)) = self.refreshing.join_next() => self.refreshed(is_final),
                 Some(()) = OptionFuture::from(self.refresh_at.map(sleep_until)), if self.refreshing.is_empty() => self.refresh(),
@@ -276,11 +305,12 @@ impl Service {
     ///
     /// # Errors
     /// The store could not be flushed or closed. The sources keep what was not written.
-    pub fn shutdown(self) -> BoxFuture<'static, Result<ShutdownReport, ServiceError>> {
+    pub fn shutdown(mut self) -> BoxFuture<'static, Result<ShutdownReport, ServiceError>> {
         Box::pin(async move {
             let drain_timeout = self.observer.config().drain_timeout;
             self.observer.set_stopping();
             drop(self.drains);
+            let substitutes = self.substitutes.stop().await;
             if let Some(checkpoints) = self.checkpoints {
                 checkpoints.stop().await;
             }
@@ -304,6 +334,7 @@ impl Service {
             };
             let closed = timeout(CLOSE_TIMEOUT, closing).await;
             let stopped = stopped.map_err(ServiceError::Flush)?;
+            substitutes?;
             closed.map_err(|_| ServiceError::CloseTimeout(CLOSE_TIMEOUT))??;
             info!(
                 event = "stopped",

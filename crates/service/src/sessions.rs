@@ -3,6 +3,7 @@
 
 pub(crate) mod client_ids;
 pub(crate) mod drain;
+pub(crate) mod substitute;
 pub(crate) mod value_recorder;
 
 use std::collections::{BTreeMap, BTreeSet};

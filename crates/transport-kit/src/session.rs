@@ -30,6 +30,14 @@ pub trait Session: Any + Send + Sync + fmt::Debug {
         state: SessionState,
     ) -> Option<Arc<dyn SessionReader>>;
 
+    /// The settings with which this replica reads in the place of another member of its group, which
+    /// has `client_id`. Such a reader ends with its first connection, because the member may have
+    /// returned. `None` if the server keeps no messages for a client id.
+    fn substitute(&self, client_id: &str) -> Option<Arc<dyn Session>> {
+        let _ = client_id;
+        None
+    }
+
     /// Whether `new` certainly sends to the same server and account. Only `plan` asks this.
     fn has_same_recipient(&self, new: &dyn Session) -> bool {
         self.info(Roles::SOURCE).urls == new.info(Roles::SOURCE).urls

@@ -77,6 +77,19 @@ impl Session for SessionConfig {
         Some(Arc::new(reader))
     }
 
+    fn substitute(&self, client_id: &str) -> Option<Arc<dyn Session>> {
+        self.kind.expiry_seconds()?;
+        Some(Arc::new(Self {
+            client_id: client_id.to_owned(),
+            is_substitute: true,
+            // These belong to this replica's own session.
+            status: None,
+            values_file: None,
+            drop_counter: None,
+            ..self.clone()
+        }))
+    }
+
     fn has_same_recipient(&self, new: &dyn Session) -> bool {
         let user = |it: &Self| Some(it.credentials.as_ref()?.username.clone());
         new.downcast_ref::<Self>().is_some_and(|new| {

@@ -93,6 +93,9 @@ pub struct SessionConfig {
     pub values_file: Option<PathBuf>,
     /// The topic on which the session publishes whether it is connected, if any.
     pub status: Option<StatusTopic>,
+    /// Whether `client_id` belongs to another member of a group. The session then ends with its first
+    /// connection, so that it never disconnects that member twice.
+    pub is_substitute: bool,
 }
 
 impl SessionConfig {
@@ -138,6 +141,7 @@ impl SessionConfig {
             limits: SessionLimits::default(),
             values_file: None,
             status: None,
+            is_substitute: false,
         }
     }
 }

@@ -206,7 +206,9 @@ impl MqttReader {
         let takes_part = Arc::new(AtomicBool::new(wanted.shares()));
         let line = Arc::new(SharedClient::new(&config, Arc::clone(&clock)));
         let role = ConnectionRole::new(true);
-        log_protocol(&config, &config.client_id, "reader");
+        if !config.is_substitute {
+            log_protocol(&config, &config.client_id, "reader");
+        }
         // Other replicas use an exclusive session too, so a file of this one would be outdated.
         let values_file = config.values_file.clone().filter(|_| permit.is_none());
         let writer_permit = Arc::new(WriterPermit::default());

@@ -200,6 +200,9 @@ impl MqttSession {
                     let (disconnect_reason, facts) = self
                         .run_connection(&side, connection, connack_info, &cancel)
                         .await;
+                    if self.config.is_substitute {
+                        return;
+                    }
                     self.close_connection(&side, &broker, &disconnect_reason, facts)
                 }
                 Err(reason) if self.connector.falls_back(&reason) => continue,

@@ -320,6 +320,7 @@ fn read_session(
         limits: fields.limits,
         values_file: Some(bridge.data_dir.join("sessions").join(values_file)),
         status,
+        is_substitute: false,
     };
     if config.bridge_bit_fallback && !config.bridge_bit {
         section.no_effect(

@@ -11,10 +11,14 @@ use bridge_core::{
 };
 
 use crate::newest::TopicDigest;
+use crate::note::OwnerNote;
 
 /// The name of a process that writes its trail to the database ends with this. So the others know
 /// from its row in `bridge_owner` whether its records are missing.
 pub const TRAIL_WRITER_SUFFIX: &str = "-trail";
+
+/// See [`OtherOwner::as_transfer`].
+const TRANSFER_PREFIX: &str = "for:";
 
 /// A block has 2²⁰ numbers. The messages of one block are in one table, which is dropped as a whole.
 const BLOCK_BITS: u32 = 20;
@@ -43,6 +47,31 @@ pub struct QueueOwner {
     pub exclusive: bool,
     /// The number of the term that has opened the queues. A later term ends the right to write.
     pub token: u64,
+}
+
+/// Another owner of queues of the same bridge.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OtherOwner {
+    /// See [`QueueOwner::name`].
+    pub name: String,
+    /// See [`QueueOwner::replica`].
+    pub replica: String,
+    /// The latest note that it has written.
+    pub note: OwnerNote,
+}
+
+impl OtherOwner {
+    /// If this owner only has the messages of a [`BacklogTransfer`]: the owner that is to adopt them, and
+    /// the member that has received them.
+    pub fn as_transfer(&self) -> Option<(&str, &str)> {
+        self.name.strip_prefix(TRANSFER_PREFIX)?.split_once('/')
+    }
+
+    /// The name of the owner that keeps the messages of `member` until this one adopts them. No lease
+    /// can have this name.
+    pub(crate) fn transfer_name(&self, member: &str) -> String {
+        format!("{TRANSFER_PREFIX}{}/{member}", self.name)
+    }
 }
 
 /// Why a transaction did not take place.
@@ -139,6 +168,23 @@ pub struct TransactionBatch {
     pub done_kept: Vec<(BindingKey, u64)>,
     /// Messages that destinations have retained: binding, topic, and when the message was received.
     pub retained: Vec<RetainedAt>,
+    /// Entries that go to another replica.
+    pub transfer: Option<BacklogTransfer>,
+    /// The new note of the owner.
+    pub note: Option<OwnerNote>,
+}
+
+/// Entries of the queue and deferred messages that go to another replica. They become kept messages
+/// of an owner without a lease, which that replica adopts.
+#[derive(Debug, Clone)]
+pub struct BacklogTransfer {
+    /// The owner without a lease. The transaction makes it if it is missing.
+    pub to: QueueOwner,
+    /// The binding.
+    pub binding: BindingKey,
+    /// The numbers, each with whether the message is a kept one already. The batch also settles the
+    /// others in their blocks.
+    pub entries: Vec<(u64, bool)>,
 }
 
 /// A new message, and the bindings in whose queue it waits.
@@ -214,9 +260,11 @@ pub struct RemovedDeadLetter {
 /// The dead letters of one binding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct DeadLetterTotals {
-    /// The dead letters of the owner. One owner also counts the dead letters of owners that no
-    /// longer exist.
+    /// The dead letters of the owner, and those of earlier owners of the same replica. One owner also
+    /// counts the dead letters of replicas that do not run.
     pub own: Quantity,
+    /// The part of `own` that is from replicas that do not run.
+    pub adopted: Quantity,
     /// How many there are in all replicas.
     pub all: u64,
 }
@@ -230,6 +278,8 @@ pub struct OpenedQueues {
     pub blocks: Vec<u64>,
     /// Kept messages that are in the queue or deferred.
     pub kept: Vec<KeptEntry>,
+    /// Whether the adoption has moved only a page of kept messages, and has to be repeated.
+    pub has_more: bool,
 }
 
 /// A kept message in the queue or among the deferred ones.
@@ -284,7 +334,9 @@ pub trait QueueDatabase: Send + Sync + fmt::Debug + fmt::Display {
         None
     }
 
-    /// Gives the queues of the owner `from`, whose lease the caller holds, to `owner`.
+    /// Gives the queues of the owner `from`, whose lease the caller holds, to `owner`. From the first
+    /// call on, `from` cannot write. Kept messages move in pages, because the writer of `owner` waits
+    /// for each call. The last call moves the blocks, and forgets `from`.
     fn adopt<'a>(
         &'a self,
         owner: &'a QueueOwner,
@@ -334,11 +386,11 @@ pub trait QueueDatabase: Send + Sync + fmt::Debug + fmt::Display {
     /// Forgets an owner that has nothing left.
     fn leave<'a>(&'a self, owner: &'a QueueOwner) -> BoxFuture<'a, Result<(), TransactionError>>;
 
-    /// The names of the other owners of this bridge.
+    /// The other owners of this bridge, in the order of their names.
     fn others<'a>(
         &'a self,
         owner: &'a QueueOwner,
-    ) -> BoxFuture<'a, Result<Vec<String>, StoreError>>;
+    ) -> BoxFuture<'a, Result<Vec<OtherOwner>, StoreError>>;
 
     /// Reads entries of the queue or the deferred messages, in any order. Each number comes with
     /// whether the message is a kept one. Leaves out those that are not there any more.

@@ -17,6 +17,7 @@
 
 mod database;
 mod newest;
+mod note;
 #[cfg(feature = "sql")]
 mod sql;
 mod state;
@@ -24,6 +25,7 @@ mod store;
 
 pub use database::*;
 pub use newest::TopicDigest;
+pub use note::{MemberShares, OwnerNote, SendState};
 #[cfg(feature = "sql")]
 pub use sql::{PeerSelection, PostgresDatabase, PostgresTrail};
 pub use store::{Ownership, SharedStore};

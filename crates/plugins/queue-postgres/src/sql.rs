@@ -20,11 +20,10 @@ use bridge_core::{
     ReadFrom, ReadLimit, Seq, StoreError, StoredEntry,
 };
 use bridge_postgres::{
-    ConnectError, Connection, Connector, PostgresSettings, Prepare, SqlParameter, cause,
+    ConnectError, Connection, Connector, PostgresSettings, Prepare, QueryPool, SqlParameter, cause,
 };
 use futures_util::TryStreamExt as _;
-use futures_util::future::{join, try_join, try_join5};
-use parking_lot::Mutex;
+use futures_util::future::{join, try_join4, try_join5};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tokio_postgres::error::SqlState;
@@ -40,8 +39,8 @@ use self::schema::SchemaSetup;
 pub use self::trail::PostgresTrail;
 use crate::database::{
     BlockIndex, BlockIndexEntry, CommitResult, DeadLetterTotals, KeptEntry, LostCommits,
-    OpenedQueues, QueueDatabase, QueueOwner, RetainedUpdates, SettledRange, TransactionBatch,
-    TransactionError, block_of, numbers_of,
+    OpenedQueues, OtherOwner, QueueDatabase, QueueOwner, RetainedUpdates, SettledRange,
+    TransactionBatch, TransactionError, block_of, numbers_of,
 };
 use crate::newest::TopicDigest;
 
@@ -50,10 +49,12 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a server may take to answer. After a timeout, the next connection may go to another
 /// server.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
-/// How many queries may run at a time, beside the transactions.
+/// How many requests may run at a time, beside those of the writers.
 const MAX_CONCURRENT_QUERIES: usize = 3;
 /// How many messages of a block are listed at once.
 const LIST_PAGE_SIZE: i64 = 50_000;
+/// How many kept messages one transaction adopts.
+const ADOPT_PAGE_SIZE: u32 = 10_000;
 
 /// Begins each transaction. There is no `statement_timeout`: it could end the wait for a synchronous
 /// standby, and the server would report success all the same.
@@ -66,9 +67,8 @@ const SKIPPED_BLOCKS: u64 = 1_024;
 /// The queue in a PostgreSQL database.
 pub struct PostgresDatabase {
     connector: Connector,
-    idle: Mutex<Vec<Connection>>,
-    /// Limits the number of connections: a server does not accept many.
-    query_permits: Semaphore,
+    /// The writer of a store needs no permit, so that no query delays it.
+    pool: QueryPool,
     /// Redrives for another replica all lock the same row, so they are made one at a time.
     redriving: Semaphore,
     /// Whether the tables are known to exist.
@@ -83,13 +83,17 @@ impl PostgresDatabase {
     pub fn new(settings: PostgresSettings) -> Self {
         Self {
             connector: Connector::new(settings),
-            idle: Mutex::new(Vec::new()),
-            query_permits: Semaphore::const_new(MAX_CONCURRENT_QUERIES),
+            pool: QueryPool::new(MAX_CONCURRENT_QUERIES),
             redriving: Semaphore::const_new(1),
             ready: AtomicBool::new(false),
             commits: CommitTracker::default(),
             highest_block: AtomicU64::new(0),
         }
+    }
+
+    /// The connections, for other requests of this process to the same database.
+    pub fn pool(&self) -> QueryPool {
+        self.pool.clone()
     }
 
     /// Logs in, and checks the version of the tables and the rights of the user. Changes nothing.
@@ -101,21 +105,12 @@ impl PostgresDatabase {
     }
 
     async fn connection(&self) -> Result<Connection, StoreError> {
-        let idle = loop {
-            let mut idle = self.idle.lock();
-            match idle.pop() {
-                Some(connection) if !connection.is_usable() => {}
-                found => break found,
-            }
-        };
-        if let Some(connection) = idle {
+        let is_ready = self.ready.load(Ordering::Relaxed);
+        // Only `SchemaSetup` makes the tables, so a connection of another user of the pool would not do.
+        if is_ready && let Some(connection) = self.pool.take() {
             return Ok(connection);
         }
-        let setup: &dyn Prepare = if self.ready.load(Ordering::Relaxed) {
-            &()
-        } else {
-            &SchemaSetup
-        };
+        let setup: &dyn Prepare = if is_ready { &() } else { &SchemaSetup };
         let connecting = self.connector.connect(CONNECT_TIMEOUT, setup);
         let connected = timeout(RESPONSE_TIMEOUT, connecting).await;
         let connected = connected.unwrap_or(Err(ConnectError::TimedOut {
@@ -133,16 +128,8 @@ impl PostgresDatabase {
         let prepared = timeout(RESPONSE_TIMEOUT, schema::prepare_for_owner(&connection)).await;
         let prepared = prepared.map_err(|_| self.unanswered("use"))?;
         prepared.map_err(|failure| self.error("use", failure))?;
-        self.return_to_pool(connection);
+        self.pool.put(connection);
         Ok(())
-    }
-
-    /// Keeps a connection for later requests. Beside the readers, two stores write.
-    fn return_to_pool(&self, connection: Connection) {
-        let mut idle = self.idle.lock();
-        if idle.len() < MAX_CONCURRENT_QUERIES + 2 {
-            idle.push(connection);
-        }
     }
 
     fn error(&self, action: &'static str, error: impl fmt::Display) -> StoreError {
@@ -185,8 +172,7 @@ impl PostgresDatabase {
         begin: &str,
         work: impl AsyncFnOnce(Arc<Connection>) -> Result<T, Error>,
     ) -> Result<T, StoreError> {
-        // The semaphore is never closed.
-        let _turn = self.query_permits.acquire().await;
+        let _permit = self.pool.permit().await;
         let connection = Arc::new(self.connection().await?);
         let working = async {
             let (started, result) = join(connection.begin(begin), work(connection.clone())).await;
@@ -199,7 +185,7 @@ impl PostgresDatabase {
         let is_primary = connection.check_timeline();
         is_primary.map_err(|failure| self.error("read from", failure))?;
         if let Ok(connection) = Arc::try_unwrap(connection) {
-            self.return_to_pool(connection);
+            self.pool.put(connection);
         }
         Ok(result)
     }
@@ -299,7 +285,7 @@ impl PostgresDatabase {
                 let failure = match committed {
                     Ok(Ok(())) => {
                         if let Ok(connection) = Arc::try_unwrap(connection) {
-                            self.return_to_pool(connection);
+                            self.pool.put(connection);
                         }
                         return Ok(result);
                     }
@@ -320,7 +306,7 @@ impl PostgresDatabase {
             .is_ok_and(|ended| ended.is_ok())
             && let Ok(connection) = Arc::try_unwrap(connection)
         {
-            self.return_to_pool(connection);
+            self.pool.put(connection);
         }
         Err(refused)
     }
@@ -370,6 +356,16 @@ fn size_of(size: i32) -> u32 {
 /// The table of a block.
 fn table(block: u64) -> String {
     format!("bridge_message_{block}")
+}
+
+/// The numbers of entries by their blocks; `None` has those of the kept messages.
+fn by_block(entries: &[(u64, bool)]) -> BTreeMap<Option<u64>, Vec<i64>> {
+    let mut by_block: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for (number, kept) in entries {
+        let block = (!kept).then(|| block_of(*number));
+        by_block.entry(block).or_default().push(signed(*number));
+    }
+    by_block
 }
 
 /// Locks the row of the owner, and remembers the number of the batch. Returns whether the queues
@@ -445,6 +441,43 @@ async fn kept(
         });
     }
     Ok(all)
+}
+
+/// The transaction of [`QueueDatabase::adopt`].
+async fn adopt_page(
+    connection: &Connection,
+    owner: &QueueOwner,
+    from: &str,
+) -> Result<OpenedQueues, Error> {
+    let names: [SqlParameter<'_>; 3] = [
+        (&from, Type::TEXT),
+        (&owner.name, Type::TEXT),
+        (&owner.replica, Type::TEXT),
+    ];
+    // This waits for a transaction of the other owner, and prevents its later ones.
+    let fence = "UPDATE bridge_owner SET token = 0 WHERE name = $1";
+    connection.query_typed(fence, &names).await?;
+    // Other plans would read the rows of all earlier pages again.
+    let index_only = "SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off";
+    connection.batch_execute(index_only).await?;
+    let update = format!(
+        "UPDATE bridge_kept SET owner = $2, replica = $3 WHERE ctid = ANY (ARRAY( \
+                SELECT ctid FROM bridge_kept WHERE owner = $1 AND place <> 'dead_letter' \
+                 LIMIT {ADOPT_PAGE_SIZE} FOR UPDATE)) \
+         RETURNING binding, number, place, received, size"
+    );
+    let mut adopted = OpenedQueues {
+        kept: kept(connection, &update, &names).await?,
+        ..OpenedQueues::default()
+    };
+    let rest = "SELECT FROM bridge_kept WHERE owner = $1 AND place <> 'dead_letter' LIMIT 1";
+    adopted.has_more = !connection.query_typed(rest, &names).await?.is_empty();
+    if !adopted.has_more {
+        let last = "WITH forgotten AS (DELETE FROM bridge_owner WHERE name = $1) \
+                    UPDATE bridge_block SET owner = $2 WHERE owner = $1 RETURNING block";
+        adopted.blocks = blocks(&connection.query_typed(last, &names).await?)?;
+    }
+    Ok(adopted)
 }
 
 fn blocks(rows: &[Row]) -> Result<Vec<u64>, Error> {
@@ -537,32 +570,12 @@ impl QueueDatabase for PostgresDatabase {
         owner: &'a QueueOwner,
         from: &'a str,
     ) -> BoxFuture<'a, Result<OpenedQueues, TransactionError<OpenedQueues>>> {
-        Box::pin(
-            self.change(owner, None, async move |connection: Arc<Connection>| {
-                // This waits for a transaction of the other owner, and prevents its later ones.
-                let name: [SqlParameter<'_>; 1] = [(&from, Type::TEXT)];
-                connection
-                    .query_typed("DELETE FROM bridge_owner WHERE name = $1", &name)
-                    .await?;
-
-                let names: [SqlParameter<'_>; 2] = [(&owner.name, Type::TEXT), (&from, Type::TEXT)];
-                let found = connection
-                    .query_typed(
-                        "UPDATE bridge_block SET owner = $1 WHERE owner = $2 RETURNING block",
-                        &names,
-                    )
-                    .await?;
-                let blocks = blocks(&found)?;
-                let update = "UPDATE bridge_kept SET owner = $1 \
-                      WHERE owner = $2 AND place <> 'dead_letter' \
-                  RETURNING binding, number, place, received, size";
-                Ok(OpenedQueues {
-                    batch: 0,
-                    blocks,
-                    kept: kept(&connection, update, &names).await?,
-                })
-            }),
-        )
+        Box::pin(async move {
+            let _permit = self.pool.permit().await;
+            let adopt =
+                async |connection: Arc<Connection>| adopt_page(&connection, owner, from).await;
+            self.change(owner, None, adopt).await
+        })
     }
 
     fn has<'a>(
@@ -719,7 +732,7 @@ impl QueueDatabase for PostgresDatabase {
             Some(batch),
             async move |connection: Arc<Connection>| {
                 // The statements are sent together, in this order.
-                let noted = changes::retained(&connection, owner, &batch.retained);
+                let retained = changes::retained(&connection, owner, &batch.retained);
                 let work = try_join5(
                     changes::put(&connection, &batch.new),
                     changes::moved(&connection, owner, &batch.moved),
@@ -727,7 +740,10 @@ impl QueueDatabase for PostgresDatabase {
                     changes::deleted(&connection, owner, batch),
                     changes::done(&connection, &batch.done),
                 );
-                let (((), (), redriven, deleted, ()), ()) = try_join(work, noted).await?;
+                let note = changes::note(&connection, owner, batch.note.as_ref());
+                let transfer = changes::transfer(&connection, batch.transfer.as_ref());
+                let (((), (), redriven, deleted, ()), ..) =
+                    try_join4(work, retained, note, transfer).await?;
                 Ok(CommitResult { redriven, deleted })
             },
         ))
@@ -779,16 +795,27 @@ impl QueueDatabase for PostgresDatabase {
     fn others<'a>(
         &'a self,
         owner: &'a QueueOwner,
-    ) -> BoxFuture<'a, Result<Vec<String>, StoreError>> {
+    ) -> BoxFuture<'a, Result<Vec<OtherOwner>, StoreError>> {
         Box::pin(self.query(async move |connection: Arc<Connection>| {
             let rows = connection
                 .query_typed(
-                    "SELECT name FROM bridge_owner \
-                  WHERE bridge = $1 AND name <> $2 ORDER BY name",
+                    // The column `note` may be missing until the queues are opened.
+                    "SELECT name, replica, to_json(bridge_owner) ->> 'note' FROM bridge_owner \
+                      WHERE bridge = $1 AND name <> $2 ORDER BY name",
                     &[(&owner.bridge, Type::TEXT), (&owner.name, Type::TEXT)],
                 )
                 .await?;
-            rows.iter().map(|row| row.try_get(0)).collect()
+            let other = |row: &Row| {
+                // Without a note that can be read, all messages are those of the owner's own member.
+                let note: Option<&str> = row.try_get(2)?;
+                let note = note.and_then(|note| serde_json::from_str(note).ok());
+                Ok(OtherOwner {
+                    name: row.try_get(0)?,
+                    replica: row.try_get(1)?,
+                    note: note.unwrap_or_default(),
+                })
+            };
+            rows.iter().map(other).collect()
         }))
     }
 
@@ -799,13 +826,8 @@ impl QueueDatabase for PostgresDatabase {
         entries: &'a [(u64, bool)],
     ) -> BoxFuture<'a, Result<Vec<StoredEntry>, StoreError>> {
         Box::pin(async move {
-            let mut by_block: BTreeMap<Option<u64>, Vec<i64>> = BTreeMap::new();
-            for (number, kept) in entries {
-                let block = (!kept).then(|| block_of(*number));
-                by_block.entry(block).or_default().push(signed(*number));
-            }
             let mut all = Vec::with_capacity(entries.len());
-            for (block, numbers) in by_block {
+            for (block, numbers) in by_block(entries) {
                 let binding = binding.to_string();
                 let (from, why) = match block {
                     Some(block) => (table(block), String::new()),
@@ -934,19 +956,24 @@ impl QueueDatabase for PostgresDatabase {
         Box::pin(self.query(async move |connection: Arc<Connection>| {
             let rows = connection
                 .query_typed(
-                    // The first running owner also counts the dead letters of owners that no longer
-                    // exist.
-                    "WITH first AS (SELECT min(name) AS name FROM bridge_owner \
-                                     WHERE bridge = $1 AND NOT exclusive AND token > 0), \
+                    // The dead letters of an owner that no longer exists count at the latest owner of
+                    // the same replica, or else at the first running owner.
+                    "WITH running AS (SELECT replica, max(name) AS name FROM bridge_owner \
+                                       WHERE bridge = $1 AND NOT exclusive AND token > 0 \
+                                       GROUP BY replica), \
+                          first AS (SELECT min(name) AS name FROM running), \
                           letter AS (SELECT binding, \
                                             size::bigint + coalesce(octet_length(reason_string), 0) \
                                                 AS size, \
-                                            owner = $2 OR first.name = $2 AND owner NOT IN \
-                                                (SELECT name FROM bridge_owner) AS own \
-                                       FROM bridge_kept CROSS JOIN first \
+                                            owner = $2 OR coalesce(running.name, first.name) = $2 \
+                                                AND owner NOT IN (SELECT name FROM bridge_owner) AS own, \
+                                            owner <> $2 AND running.name IS NULL AS adopted \
+                                       FROM bridge_kept LEFT JOIN running USING (replica) CROSS JOIN first \
                                       WHERE bridge = $1 AND place = 'dead_letter') \
                      SELECT binding, count(*), count(*) FILTER (WHERE own), \
-                            coalesce(sum(size) FILTER (WHERE own), 0)::bigint \
+                            coalesce(sum(size) FILTER (WHERE own), 0)::bigint, \
+                            count(*) FILTER (WHERE own AND adopted), \
+                            coalesce(sum(size) FILTER (WHERE own AND adopted), 0)::bigint \
                        FROM letter GROUP BY binding",
                     &[(&owner.bridge, Type::TEXT), (&owner.name, Type::TEXT)],
                 )
@@ -958,6 +985,10 @@ impl QueueDatabase for PostgresDatabase {
                     own: Quantity {
                         entries: unsigned(row.try_get(2)?),
                         bytes: unsigned(row.try_get(3)?),
+                    },
+                    adopted: Quantity {
+                        entries: unsigned(row.try_get(4)?),
+                        bytes: unsigned(row.try_get(5)?),
                     },
                     all: unsigned(row.try_get(1)?),
                 };
@@ -1089,6 +1120,7 @@ impl PostgresDatabase {
                 batch,
                 blocks,
                 kept,
+                has_more: false,
             },
             count,
         )))

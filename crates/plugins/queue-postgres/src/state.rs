@@ -5,6 +5,7 @@
 //! a page of the queue is one query for known numbers.
 
 mod blocks;
+mod members;
 mod slot;
 #[cfg(test)]
 mod tests;
@@ -20,6 +21,7 @@ use bridge_core::{
 use futures_channel::oneshot;
 
 pub(crate) use self::blocks::waiting_in;
+use self::members::{GroupState, PendingTransfer};
 use self::slot::{BindingState, EntryMetadata, view_of};
 use crate::database::{
     CommitResult, MovedEntry, NewMessage, RedrivenDeadLetter, RemovedDeadLetter, RetainedUpdates,
@@ -97,6 +99,7 @@ struct ActiveBlock {
 
 /// The next step of the writer.
 #[derive(Debug)]
+#[expect(clippy::large_enum_variant, reason = "there is one step at a time")]
 pub(crate) enum WriterStep {
     /// Write a batch.
     Commit(PendingBatch),
@@ -115,6 +118,7 @@ pub(crate) struct PendingBatch {
     requests: Vec<(StoreRequest, RequestOutcome)>,
     /// It only makes room, and fails if one of its messages cannot be read.
     pub(crate) only_compacts: bool,
+    transfer: Option<PendingTransfer>,
 }
 
 /// The answer to a request when its batch is durable.
@@ -133,9 +137,11 @@ enum RequestOutcome {
 pub(crate) struct QueueState {
     slots: HashMap<BindingKey, BindingState>,
     /// The number of queued and deferred messages of all bindings. Dead letters are not in memory.
-    pub(crate) indexed_entries: u64,
+    indexed_entries: u64,
     blocks: BTreeMap<u64, BlockState>,
     active_block: Option<ActiveBlock>,
+    /// The highest block of the entries that were adopted. New messages go into a higher one.
+    highest_adopted: u64,
     /// The `since` for the next query of retained messages: see [`RetainedUpdates::next`].
     unknown_retained: Option<u64>,
     pub(crate) newest: NewestValueCache,
@@ -152,6 +158,9 @@ pub(crate) struct QueueState {
     moves_in_flight: bool,
     /// The blocks of the entries that the index had when the queues were last lost.
     lost_blocks: BTreeSet<u64>,
+    /// A batch that empties a block has no result yet.
+    compaction_in_flight: bool,
+    group: GroupState,
 }
 
 impl QueueState {
@@ -217,6 +226,7 @@ impl QueueState {
                 count_removed(&mut self.blocks, number);
             }
         }
+        self.limit_shares(binding);
         // Otherwise it wakes by itself after `SETTLE_DELAY`.
         any && self.settled_since.is_none()
     }
@@ -325,6 +335,9 @@ impl QueueState {
 
     /// The next step of the writer.
     pub(crate) fn next(&mut self, now: Duration, closing: bool) -> WriterStep {
+        if let Some(draft) = self.draft_transfer() {
+            return WriterStep::Commit(draft);
+        }
         // Also while messages come all the time. Otherwise the disk would fill up.
         if !closing
             && self.not_before.max(self.drop_not_before) <= now
@@ -352,7 +365,7 @@ impl QueueState {
         }
         // On a full disk, the settled ranges cannot be written. At a stop they are not needed if
         // all blocks are dropped.
-        if self.has_settled() && !(closing && self.disk_is_full && self.leaves_nothing()) {
+        if self.has_unwritten() && !(closing && self.disk_is_full && self.leaves_nothing()) {
             let since = *self.settled_since.get_or_insert(now);
             let due = since + SETTLE_DELAY;
             return if due <= now || closing {
@@ -392,12 +405,14 @@ impl QueueState {
         self.block_to_compact(now)?;
         // If a message cannot be read, this fails, and is tried again later.
         self.drop_later(now);
+        self.compaction_in_flight = true;
         Some(WriterStep::Commit(self.compact_block(now)))
     }
 
-    fn has_settled(&self) -> bool {
+    fn has_unwritten(&self) -> bool {
         let mut slots = self.slots.values();
-        slots.any(|slot| !slot.settled.is_empty() || !slot.settled_kept.is_empty())
+        self.group.is_note_due
+            || slots.any(|slot| !slot.settled.is_empty() || !slot.settled_kept.is_empty())
     }
 
     /// Whether the next request needs a number and there is none.
@@ -441,6 +456,19 @@ impl QueueState {
             bytes: 0,
             since: now,
         });
+        // The block was made before an adoption, and is activated after it.
+        self.continue_after_block(self.highest_adopted, now);
+    }
+
+    /// Ends the active block if it is lower than `block`. Returns `true` then, or if no block is active:
+    /// the caller has to flush, because messages that are being written may have lower numbers.
+    pub(crate) fn continue_after_block(&mut self, block: u64, now: Duration) -> bool {
+        self.highest_adopted = self.highest_adopted.max(block);
+        let is_behind = self.active_block.as_ref().is_none_or(|it| it.block < block);
+        if is_behind {
+            self.end_block(now);
+        }
+        is_behind
     }
 
     /// Puts settled entries and requests into a batch. An entry that an earlier request of the
@@ -449,6 +477,7 @@ impl QueueState {
         let mut draft = PendingBatch::default();
         draft.batch.number = self.batch + 1;
         self.settled_since = None;
+        draft.batch.note = std::mem::take(&mut self.group.is_note_due).then(|| self.note());
         for (binding, slot) in &mut self.slots {
             let (settled, kept) = (
                 std::mem::take(&mut slot.settled),
@@ -553,11 +582,21 @@ impl QueueState {
 
     /// The requests of a batch are durable: applies them, and answers the callers.
     pub(crate) fn complete_batch(&mut self, draft: PendingBatch, committed: &CommitResult) {
-        (self.disk_is_full, self.moves_in_flight) = (false, false);
+        (
+            self.disk_is_full,
+            self.moves_in_flight,
+            self.compaction_in_flight,
+        ) = (false, false, false);
         let PendingBatch {
-            batch, requests, ..
+            batch,
+            requests,
+            transfer,
+            ..
         } = draft;
         self.batch = batch.number;
+        if let Some(transfer) = transfer {
+            self.end_transfer(transfer, Ok(()));
+        }
         let rest = batch.moved.iter();
         for entry in rest.filter(|entry| entry.to == Placement::Queue) {
             self.moved(entry);
@@ -662,6 +701,10 @@ impl QueueState {
                 0
             }
         };
+        let of_others = self.limit_shares(&entry.binding);
+        if let Some(slot) = self.slots.get_mut(&entry.binding) {
+            slot.adopted_dead_letters += of_others;
+        }
     }
 
     fn insert(&mut self, put: &PendingPut, number: u64) {
@@ -691,8 +734,12 @@ impl QueueState {
 
     /// The requests of a batch have failed, and nothing was changed.
     pub(crate) fn fail(&mut self, draft: PendingBatch, error: &StoreError) {
-        self.moves_in_flight = false;
+        (self.moves_in_flight, self.compaction_in_flight) = (false, false);
         self.disk_is_full = matches!(error, StoreError::Full { .. });
+        if let Some(transfer) = draft.transfer {
+            return self.end_transfer(transfer, Err(error.clone()));
+        }
+        self.group.is_note_due |= draft.batch.note.is_some();
         for SettledRange {
             binding,
             first,
@@ -727,6 +774,7 @@ impl QueueState {
     /// All waiting requests fail.
     pub(crate) fn fail_all(&mut self, error: &StoreError) {
         self.disk_is_full |= matches!(error, StoreError::Full { .. });
+        self.cancel_transfer(error);
         for request in std::mem::take(&mut self.requests) {
             match request {
                 StoreRequest::Put(put) => self.put_failed(put, error.clone()),

@@ -1,5 +1,6 @@
 //! The store as the runtime uses it.
 
+mod adoption;
 pub(crate) mod outage;
 pub(crate) mod writer;
 
@@ -29,7 +30,7 @@ use crate::store::writer::BatchWriter;
 /// The largest message that the store accepts.
 const MAX_MESSAGE_BYTES: u64 = 256 << 20;
 
-/// How many entries of a block are added at a time.
+/// How many entries are added to the index at a time.
 const LOAD_CHUNK: usize = 10_000;
 
 /// Whether the queues belong to this process.
@@ -52,6 +53,8 @@ pub enum Ownership {
 pub struct SharedStore {
     shared: Arc<StoreShared>,
     handle: Handle,
+    /// Lets one adoption run at a time.
+    adopting: Semaphore,
 }
 
 pub(crate) struct StoreShared {
@@ -93,7 +96,7 @@ impl SharedStore {
         clock: Arc<dyn Clock>,
     ) -> Self {
         let shared = Arc::new(StoreShared {
-            state: Mutex::default(),
+            state: Mutex::new(QueueState::of_member(owner.replica.clone())),
             database,
             permit,
             clock,
@@ -112,6 +115,7 @@ impl SharedStore {
         Self {
             shared,
             handle: Handle::current(),
+            adopting: Semaphore::new(1),
         }
     }
 
@@ -219,42 +223,6 @@ impl SharedStore {
         shared.epoch() / 2
     }
 
-    /// The other owners of this bridge. Their queues can be adopted when their lease has ended.
-    ///
-    /// # Errors
-    ///
-    /// Returns [`StoreError::Unanswered`] if the database does not answer in time, or
-    /// [`StoreError::Io`] if it is unreachable or the statement fails.
-    pub async fn others(&self) -> Result<Vec<String>, StoreError> {
-        let owner = self.shared.owner();
-        self.shared.database.others(&owner).await
-    }
-
-    /// Takes over the queues of the owner `from`, whose lease the caller holds. Returns how many
-    /// messages wait there.
-    ///
-    /// # Errors
-    ///
-    /// Returns [`StoreError::Closed`] if this process has lost its own queues. Other errors mean
-    /// that the database is unreachable, does not answer in time, or rejects the transaction.
-    pub async fn adopt(&self, from: &str) -> Result<u64, StoreError> {
-        let shared = &self.shared;
-        // The semaphore is never closed.
-        let loading = shared.loading.acquire().await;
-        if !self.is_open() {
-            return Err(shared.without_queues());
-        }
-        let opened = match shared.database.adopt(&shared.owner(), from).await {
-            Err(TransactionError::InDoubt(_, opened)) if self.has(&opened).await => opened,
-            opened => opened.map_err(TransactionError::into_error)?,
-        };
-        let waiting = shared.load(opened).await.ok_or(StoreError::Closed)?;
-        drop(loading);
-        self.follow().await;
-        self.notify_new_entries();
-        Ok(waiting)
-    }
-
     /// Lets all later messages follow those that are in the database now. A binding that has read a
     /// message would not look for lower numbers any more. Messages that have lower numbers already are
     /// in the queue when this ends: [`Self::notify_new_entries`] lets the bindings find them.
@@ -281,24 +249,6 @@ impl SharedStore {
         self.shared.state().end_block(now);
     }
 
-    /// Finds out whether an adoption took place whose answer is unknown.
-    async fn has(&self, adopted: &OpenedQueues) -> bool {
-        let shared = &self.shared;
-        loop {
-            // This waits until the transaction has ended.
-            let failure = match shared.database.last_batch(&shared.owner()).await {
-                Ok(_) => match shared.database.has(&shared.owner(), adopted).await {
-                    Ok(has) => return has,
-                    Err(failure) => failure,
-                },
-                Err(TransactionError::NotOwner) => return false,
-                Err(refused) => refused.into_error(),
-            };
-            shared.record_failure(&failure);
-            tokio::time::sleep(RETRY_DELAY).await;
-        }
-    }
-
     /// Call this when the bindings know of the messages that wait in this [`Self::epoch`].
     pub fn announced(&self, epoch: u64) {
         self.shared.announced.send_replace(epoch);
@@ -323,6 +273,7 @@ impl SharedStore {
     /// Writes everything, and forgets this owner if nothing is left. Call this before the lease is
     /// given back. Later requests fail.
     pub async fn close(&self) {
+        self.set_send_states(BTreeMap::new());
         self.shared.closing.send_replace(true);
         self.shared.wake.notify_one();
         let mut ownership = self.ownership();
@@ -454,7 +405,10 @@ impl StoreShared {
                 tokio::task::yield_now().await;
             }
         }
-        self.state().load_kept(opened.kept);
+        for part in opened.kept.chunks(LOAD_CHUNK) {
+            self.state().load_kept(part);
+            tokio::task::yield_now().await;
+        }
         Some(waiting)
     }
 
@@ -673,7 +627,7 @@ impl QueueOwnership for SharedStore {
 
 impl StoreResources for SharedStore {
     fn indexed_entries(&self) -> u64 {
-        self.shared.state().indexed_entries
+        self.shared.state().own_entries()
     }
 }
 

@@ -282,7 +282,7 @@ impl JournalSnapshot {
             dead_letters,
             oldest: index.head(slot).map(|(_, head)| head.received),
             first: index.head(slot).map(|(seq, _)| Seq::new(seq)),
-            room: None,
+            ..StoreUsage::default()
         }
     }
 

@@ -57,6 +57,8 @@ struct SinkSlots {
     /// Whether the next settings have new metrics, because the binding was renamed, or was removed
     /// and added again.
     has_new_metrics: bool,
+    /// See [`RunningBinding::at_restart`].
+    restart_work: Option<Box<dyn FnOnce() + Send>>,
 }
 
 impl fmt::Debug for RunningBinding {
@@ -88,6 +90,7 @@ impl RunningBinding {
                 now: Some(sink),
                 next: None,
                 has_new_metrics: false,
+                restart_work: None,
             }),
             store,
             clock,

@@ -38,8 +38,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    ClockJumps, DeadLetterInfo, DeferInfo, LinkState, Outgoing, Placement, ReadLimit, Reason, Seq,
-    StoreUsage, StoredMessage, Timestamp, Topic, View,
+    ClockJumps, DeadLetterInfo, DeferInfo, LinkState, Outgoing, Placement, Quantity, ReadLimit,
+    Reason, Seq, StoreUsage, StoredMessage, Timestamp, Topic, View,
 };
 use bridge_trail::DropPolicy;
 
@@ -49,6 +49,7 @@ use self::prefetcher::Prefetcher;
 pub(crate) use self::reporter::LanePhase;
 use self::reporter::Reporter;
 pub(crate) use self::status::LaneStatus;
+pub use self::status::{DeliveryPath, DeliveryProgress};
 use self::store_writer::StoreWriter;
 pub use self::watch::{WatchReceiver, WatchResult};
 use crate::delivery::order::{
@@ -118,6 +119,8 @@ pub(crate) struct Lane {
     writes: WritePolicy,
     memory: MessageMemory,
     keys: KeyMemory,
+    /// See [`StoreUsage::adopted`].
+    adopted: Quantity,
     // Reads, writes and reports in progress.
     prefetcher: Prefetcher,
     writer: StoreWriter,
@@ -144,6 +147,7 @@ impl Lane {
             link: LinkTracker::new(),
             memory: MessageMemory::new(&config.memory, session.session()),
             keys: KeyMemory::new(&config.memory),
+            adopted: usage.adopted,
             session: session.session().clone(),
             settings: config.policy_settings(),
             blame: blame_for(&config, session),
@@ -182,6 +186,9 @@ impl Lane {
     pub(crate) fn next(&mut self, offers: bool, usage: UsageFn<'_>) -> Option<LaneEffect> {
         if self.effects.is_empty() {
             self.memory.forget_wanted();
+            if self.adopted.entries > 0 {
+                self.adopted = usage().adopted;
+            }
             self.review_excess(usage);
             self.leave_superseded();
             self.leave_after_reload();
@@ -269,6 +276,12 @@ impl Lane {
         self.give_up(handle, reason, Some(why));
     }
 
+    /// The queue has entries from another replica now, which may be older than those that were read.
+    pub(crate) fn rewind(&mut self, usage: &StoreUsage) {
+        self.prefetcher.rewind();
+        self.adopted = usage.adopted;
+    }
+
     /// Updates the state of the link.
     pub(crate) fn set_link(&mut self, link: LinkState) {
         if link == self.link.get() {
@@ -328,7 +341,7 @@ impl Lane {
         self.memory = MessageMemory::new(&config.memory, &self.session);
         self.keys = KeyMemory::new(&config.memory);
         self.blame = blame_for(&config, session);
-        self.prefetcher = Prefetcher::new(usage);
+        (self.prefetcher, self.adopted) = (Prefetcher::new(usage), usage.adopted);
         self.lifecycle.set_restarting(false);
         self.reconfigure(config);
         self.entries.retain(|entry| {
@@ -369,6 +382,11 @@ impl Lane {
             } else {
                 self.lifecycle.is_stopping() && !(awaits_answers && self.reads_at_stop())
             }
+    }
+
+    /// Whether the lane or an operator's purge has an entry of the store in memory.
+    pub(crate) fn uses_stored_entries(&self) -> bool {
+        self.prefetcher.has_operator_read() || self.entries.all().any(|it| it.seq().is_some())
     }
 
     /// Whether queued or deferred messages are still to be sent.

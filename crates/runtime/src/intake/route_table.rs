@@ -143,6 +143,12 @@ impl RouteTable {
         routes.filter(|route| route.subscribes_at(&self.session))
     }
 
+    /// Whether the queue of each binding is less than half full.
+    pub(super) fn leave_room(&self) -> bool {
+        let mut bindings = self.routes.iter().flat_map(|(_, fed)| fed);
+        bindings.all(|binding| binding.leaves_room(0))
+    }
+
     /// The steps of a binding; `None` if its route has none at all.
     pub(super) fn steps_of(&self, binding: &RunningBinding) -> Option<&BindingSteps> {
         self.steps.get(&binding.queue_key)

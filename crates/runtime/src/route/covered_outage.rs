@@ -34,10 +34,8 @@ pub fn covered_outage<'a>(
 ) -> Option<Duration> {
     let (mut times, mut all, mut shared) = (Vec::new(), Quantity::default(), None);
     for (bounds, usage, ArrivalRate(hourly)) in bindings {
-        let within_bounds = Quantity {
-            entries: bounds.max_entries.saturating_sub(usage.queue.entries),
-            bytes: bounds.max_bytes.saturating_sub(usage.queue.on_disk().bytes),
-        };
+        let (entries, bytes) = (bounds.max_entries, bounds.max_bytes);
+        let within_bounds = Quantity { entries, bytes }.saturating_sub(usage.own_queue().on_disk());
         times.extend(time_to_fill(within_bounds, hourly.on_disk()));
         all += hourly.on_disk();
         if let Some(room) = usage.room.map(|room| room.queue) {

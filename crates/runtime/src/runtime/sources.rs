@@ -4,15 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{MessageIds, Name, Source, process_task};
+use bridge_core::{Backoff, MessageIds, Name, Source, process_task};
 use futures_util::future::join_all;
 use tokio::sync::Semaphore;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::Runtime;
 use crate::RouteSpec;
 use crate::intake::{Intake, IntakeStop, Router, UNSETTLED_PARTS};
+use crate::operator::RuntimeHandle;
 use crate::topology::Topology;
 
 /// How long a reload waits for unsettled messages that the broker would deliver again.
@@ -29,7 +30,50 @@ pub(super) struct IntakeHandle {
     pub(super) ended: CancellationToken,
 }
 
+/// Gives the messages of a further source to the routes of a session. That source reads in the place
+/// of another member of the group. This value is valid until the routes change.
+#[derive(Debug)]
+pub struct SubstituteIntake {
+    runtime: Arc<RuntimeHandle>,
+    session: Name,
+    /// The messages share the memory of the session's own ones.
+    room: Arc<Semaphore>,
+    backoff: Backoff,
+}
+
+impl SubstituteIntake {
+    /// Takes messages until `source` is closed, or the future is dropped. It waits while a queue is
+    /// half full, so that it neither displaces nor delays the messages of the session itself (I41).
+    pub async fn run(&self, source: Arc<dyn Source>) {
+        let memory = &self.runtime.queues.memory;
+        source
+            .flow_control()
+            .limit_memory(memory.unsettled() / 2, 0);
+        let router = Router::new(&self.session, &self.runtime.topology.current());
+        let handle = IntakeHandle::new(source, router, self.room.clone(), IntakeStop::default());
+        let mut intake = handle.intake(&self.session, &self.runtime, self.backoff);
+        intake.is_substitute = true;
+        intake.run(handle.stop).await;
+    }
+
+    /// Waits a short time until the messages that were taken have settled. The session itself takes no
+    /// message meanwhile.
+    pub async fn settled(&self) {
+        drop(timeout(UNSETTLED_TIMEOUT, self.room.acquire_many(UNSETTLED_PARTS)).await);
+    }
+}
+
 impl Runtime {
+    /// `None` if no route reads from `session`.
+    pub fn substitute_intake(&self, session: &Name) -> Option<SubstituteIntake> {
+        Some(SubstituteIntake {
+            runtime: self.handle.clone(),
+            session: session.clone(),
+            room: self.intake_handles.get(session)?.room.clone(),
+            backoff: self.backoff,
+        })
+    }
+
     /// Ends these sources: nothing more is received from them, their messages settle, and they
     /// disconnect. The broker delivers messages again that have not settled after `timeout`. If a
     /// broker keeps unacknowledged messages, the wait is shorter.
@@ -77,28 +121,10 @@ impl Runtime {
         source: &Arc<dyn Source>,
         router: Router,
     ) -> IntakeHandle {
-        let intake_handle = IntakeHandle {
-            source: source.clone(),
-            room: Arc::new(Semaphore::new(UNSETTLED_PARTS as usize)),
-            router: Arc::new(router),
-            stop: self.stop_intake.child(),
-            ended: CancellationToken::new(),
-        };
-        let intake = Intake {
-            session: name.clone(),
-            ids: MessageIds::new(rand::random()),
-            clock: self.overview.clock.clone(),
-            source: source.clone(),
-            store: self.store.store.clone(),
-            router: intake_handle.router.clone(),
-            backoff: self.backoff,
-            metrics: self.overview.metrics.source(name),
-            unsettled: intake_handle.room.clone(),
-            memory: self.store.memory.clone(),
-            trail: self.handle.trail.clone(),
-            taps: self.handle.taps.clone(),
-            _ended: intake_handle.ended.clone().drop_guard(),
-        };
+        let room = Arc::new(Semaphore::new(UNSETTLED_PARTS as usize));
+        let intake_handle =
+            IntakeHandle::new(source.clone(), router, room, self.stop_intake.child());
+        let intake = intake_handle.intake(name, &self.handle, self.backoff);
         let work = intake.run(intake_handle.stop.clone());
         self.intakes
             .spawn(process_task(self.overview.clock.clone(), work));
@@ -107,6 +133,40 @@ impl Runtime {
 }
 
 impl IntakeHandle {
+    fn new(
+        source: Arc<dyn Source>,
+        router: Router,
+        room: Arc<Semaphore>,
+        stop: IntakeStop,
+    ) -> Self {
+        Self {
+            source,
+            room,
+            router: Arc::new(router),
+            stop,
+            ended: CancellationToken::new(),
+        }
+    }
+
+    fn intake(&self, name: &Name, runtime: &RuntimeHandle, backoff: Backoff) -> Intake {
+        Intake {
+            session: name.clone(),
+            ids: MessageIds::new(rand::random()),
+            clock: runtime.clock.clone(),
+            source: self.source.clone(),
+            store: runtime.queues.store.clone(),
+            router: self.router.clone(),
+            backoff,
+            metrics: runtime.status.metrics.source(name),
+            unsettled: self.room.clone(),
+            memory: runtime.queues.memory.clone(),
+            trail: runtime.trail.clone(),
+            taps: runtime.taps.clone(),
+            is_substitute: false,
+            _ended: self.ended.clone().drop_guard(),
+        }
+    }
+
     async fn end(self, timeout: Duration) {
         self.stop.begun.cancel();
         let redelivers = self.source.redelivers();

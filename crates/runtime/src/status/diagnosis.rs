@@ -336,7 +336,7 @@ impl BindingFacts<'_> {
     }
 
     fn full_queue(&self) -> Option<Symptom> {
-        let (bounds, queue) = (&self.spec.queue, self.usage.queue);
+        let (bounds, queue) = (&self.spec.queue, self.usage.own_queue());
         let usual_size = queue.bytes.checked_div(queue.entries)?;
         let is_at_bounds = !bounds.have_room(&queue, usual_size);
         // The disk budget varies a little with the free space of the volume, so a queue that drops

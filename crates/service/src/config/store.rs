@@ -1,6 +1,7 @@
 //! The section `store`: which store of the registry the messages wait in, and its settings.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bridge_config::{Cursor, Schema, listed};
 use bridge_core::PluginSettings;
@@ -38,6 +39,8 @@ pub struct SharedQueue {
     pub instance_id: String,
     /// The times of the leases.
     pub lease: LeaseSettings,
+    /// How long a member of a `$share` group may be away before another one drains its session.
+    pub member_timeout: Duration,
 }
 
 impl Default for StoreConfig {

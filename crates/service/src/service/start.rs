@@ -22,7 +22,7 @@ use tracing::{info, warn};
 
 use super::checkpoints::CheckpointTask;
 use super::listener::ListenerTask;
-use super::{CLOSE_TIMEOUT, FolderWriters, REFRESH_INTERVAL, Service, recording};
+use super::{CLOSE_TIMEOUT, FolderWriters, REFRESH_INTERVAL, Service, SubstituteTasks, recording};
 use crate::cluster::lease::{Lease, term, term_changed};
 use crate::cluster::pauses::PausesPermit;
 use crate::config::Config;
@@ -156,6 +156,7 @@ impl Service {
             clock: clock.clone(),
             sessions,
             drains: JoinSet::new(),
+            substitutes: SubstituteTasks::default(),
             background: JoinSet::new(),
             runtime,
             controller,
@@ -212,6 +213,11 @@ impl Service {
         let recording = self.observer.client_ids.clone().run(self.clock.clone());
         self.background
             .spawn(process_task(self.clock.clone(), recording));
+        if let Some(replica) = self.storage.replica() {
+            let transfers = replica.transfers(self.runtime.handle().clone());
+            self.background
+                .spawn(process_task(self.clock.clone(), transfers));
+        }
         let permit = self.sessions.exclusive_permit.clone();
         let (runtime, observer) = (self.runtime.handle().clone(), self.observer());
         self.background

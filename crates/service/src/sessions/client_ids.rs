@@ -1,18 +1,25 @@
 //! Records the client ids for which brokers keep subscriptions, and reports those that the file no
-//! longer has, and those whose replica is away. The bridge never connects with a client id from this record (I33).
+//! longer has, and those whose replica is away. The bridge connects with a client id from this record
+//! only if it is that of an [absent member](absent) of its group (I33).
 
+mod absent;
+
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bridge_core::{BoxFuture, Clock, Name, Permit, StateStore, StoreError, Timestamp};
+use bridge_core::{BoxFuture, Clock, Name, Permit, StateStore, StoreError, Timestamp, TopicFilter};
 use bridge_runtime::{ConditionType, Symptom};
 use bridge_transport_kit::Roles;
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
+pub(crate) use self::absent::AbsentMember;
+use self::absent::DrainProgress;
 use crate::cluster::lease::{term, term_changed};
 use crate::config::Config;
 use crate::sessions::{Sessions, roles};
@@ -23,10 +30,8 @@ const DOCUMENT: &str = "client-ids.json";
 const INTERVAL: Duration = Duration::from_secs(5);
 /// The time until a failed call is repeated. New filters wait for it: see [`AfterClientIds`].
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
-/// In a shared record, a replica with another file has this long to say that it uses a client id.
+/// In a shared record, a replica has this long to say that it uses a client id. Then it is away.
 const CLAIM_TIME: Duration = Duration::from_secs(15);
-/// A replica that has not used its client id for this long is away. A restart takes less time.
-const AWAY_TIME: Duration = Duration::from_secs(60);
 
 /// Keeps the record up to date while [`Self::run`] is awaited.
 #[derive(Debug)]
@@ -38,6 +43,8 @@ pub(crate) struct ClientIdRecorder {
     symptoms: watch::Sender<Vec<Symptom>>,
     /// Notified after each successful update of the record.
     saved: Notify,
+    /// The entries of the latest update, each with the time since which this replica has seen it unchanged.
+    seen: Mutex<Vec<(RecordedClient, Instant)>>,
     is_behind: Arc<AtomicBool>,
 }
 
@@ -73,6 +80,12 @@ struct RecordedClient {
     is_exclusive: bool,
     /// Since when no replica is known to use it, in milliseconds since 1970.
     unused_since: Option<u64>,
+    /// The topic filters, if the client is a member of a `$share` group with a shared queue.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    filters: BTreeSet<String>,
+    /// Set when another member has begun to drain the session.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    drain: Option<DrainProgress>,
 }
 
 // === impl ClientIdRecorder ===
@@ -90,6 +103,7 @@ impl ClientIdRecorder {
             }),
             symptoms: watch::Sender::default(),
             saved: Notify::new(),
+            seen: Mutex::default(),
             is_behind: sessions.client_ids_are_behind.clone(),
         }
     }
@@ -177,6 +191,7 @@ impl ClientIdRecorder {
             has_failed = saved.is_err();
             if has_failed {
                 works_since = Instant::now();
+                self.seen.lock().clear();
             }
             let may_change =
                 has_failed || input.config.shared_queue().is_some() || !self.symptoms().is_empty();
@@ -222,12 +237,13 @@ impl ClientIdRecorder {
                 let away = members_away(&mut all, config, now);
                 left.extend(away.into_iter().filter(|_| reports_away));
                 all.sort_by_key(|it| (it.client_id.clone(), it.session.clone()));
-                (
-                    (!all.is_empty()).then(|| serde_json::json!(all).to_string()),
-                    (),
-                )
+                (to_text(&all), all)
             });
-            let updated = update.await;
+            let updated = update.await.map(|all| {
+                if !is_of_lease {
+                    self.observe(all);
+                }
+            });
             is_behind |= updated.is_err() && (is_of_lease || config.shared_queue().is_some());
             result = updated.and(result);
             symptoms.append(&mut left);
@@ -279,6 +295,9 @@ impl RecordedClient {
             config.identities.get(name)?,
             config.sessions.get(name)?.info(Roles::SOURCE),
         );
+        let is_member = config.shared_queue().is_some()
+            && filters_of(config, name).any(|it| it.share_group().is_some());
+        let filters = filters_of(config, name).filter(|_| is_member);
         Some(Self {
             bridge: config.bridge_id.to_string(),
             session: config.session_id(name).to_string(),
@@ -288,6 +307,8 @@ impl RecordedClient {
             expiry: info.session_expiry,
             is_exclusive: config.is_exclusive(name),
             unused_since: None,
+            filters: filters.map(ToString::to_string).collect(),
+            drain: None,
         })
     }
 
@@ -297,6 +318,15 @@ impl RecordedClient {
             && (self.session == other.session
                 || self.servers.iter().any(|it| other.servers.contains(it)))
     }
+}
+
+/// The topic filters of the routes that take messages from `session`.
+fn filters_of<'a>(config: &'a Config, session: &'a Name) -> impl Iterator<Item = &'a TopicFilter> {
+    let routes = config.routes.iter();
+    let routes = routes.filter(|route| route.subscribes_at(session) || route.drains(session));
+    routes
+        .flat_map(|route| &route.subscriptions)
+        .map(|it| &it.filter)
 }
 
 /// Marks the clients that no source of `config` has, and returns their symptoms. Removes those that
@@ -313,7 +343,13 @@ fn left_behind(all: &mut Vec<RecordedClient>, config: &Config, now: Timestamp) -
             .filter(|it| it.0.is_like(client))
             .map(|it| it.1)
             .collect();
-        if uses.iter().any(|roles| roles.source) {
+        let is_member = || {
+            config
+                .sessions
+                .keys()
+                .any(|name| client.is_in_group_of(config, name))
+        };
+        if uses.iter().any(|roles| roles.source) || is_member() {
             client
                 .unused_since
                 .take_if(|_| config.shared_queue().is_none());
@@ -347,7 +383,8 @@ fn left_behind(all: &mut Vec<RecordedClient>, config: &Config, now: Timestamp) -
         } else {
             format!("session {session} has used it, and no route reads with it now")
         };
-        if config.shared_queue().is_none() || now.since(since) >= CLAIM_TIME {
+        let is_certain = config.shared_queue().is_none() || now.since(since) >= CLAIM_TIME;
+        if is_certain && !client.is_drained() {
             let broker = client.servers.join(", ");
             let summary =
                 format!("the broker {broker} may keep messages for the client id {client_id}");
@@ -377,6 +414,7 @@ fn members_away(all: &mut Vec<RecordedClient>, config: &Config, now: Timestamp) 
         .collect();
     all.retain_mut(|client| {
         let like = own.iter().find(|(_, it)| it.is_like(client));
+        let like = like.or_else(|| own.iter().find(|(name, _)| client.is_in_group_of(config, name)));
         let Some((session, like)) = like.filter(|_| !client.is_exclusive) else {
             return true;
         };
@@ -384,17 +422,18 @@ fn members_away(all: &mut Vec<RecordedClient>, config: &Config, now: Timestamp) 
             client.unused_since = None;
             return true;
         }
-        if config.removed.contains(&client.client_id) {
+        let is_renamed = like.base_client_id != client.base_client_id;
+        if config.removed.contains(&client.client_id) || (is_renamed && config.removed.contains(&client.base_client_id)) {
             return false;
         }
         let since = Timestamp::from_millis(*client.unused_since.get_or_insert(now.as_millis()));
-        if now.since(since) >= AWAY_TIME {
+        if now.since(since) >= CLAIM_TIME && !client.is_drained() {
             let summary = format!(
                 "the replica with the client id {} is away",
                 client.client_id
             );
             let cause = format!(
-                "the broker {} may keep its share of the messages, and no other replica gets them",
+                "the broker {} may keep its share of the messages, and no other replica has received them yet",
                 client.servers.join(", ")
             );
             let symptom = Symptom::new(ConditionType::MemberAway, summary);
@@ -403,6 +442,10 @@ fn members_away(all: &mut Vec<RecordedClient>, config: &Config, now: Timestamp) 
         true
     });
     symptoms
+}
+
+fn to_text(all: &[RecordedClient]) -> Option<String> {
+    (!all.is_empty()).then(|| serde_json::json!(all).to_string())
 }
 
 /// A damaged record counts as an empty one, because the bridge can always start (I34).
@@ -423,10 +466,11 @@ mod tests {
     use super::*;
     use crate::config::tests::good;
 
-    const SHARED: &str = "store: { postgres: { url: 'postgres://bridge@localhost/bridge' } }";
+    pub(super) const SHARED: &str =
+        "store: { postgres: { url: 'postgres://bridge@localhost/bridge' } }";
 
     /// A file, and its record with this replica and another one.
-    fn group(top: &str) -> (Config, Vec<RecordedClient>) {
+    pub(super) fn group(top: &str) -> (Config, Vec<RecordedClient>) {
         let config = good(&format!(
             "bridge: {{ id: b }}\ndata_dir: data\n{top}
 sessions:
@@ -447,10 +491,21 @@ routes:
     }
 
     #[test]
-    fn a_member_is_away_when_it_has_not_claimed_its_client_id_for_a_minute() {
+    fn a_member_is_away_when_it_has_not_claimed_its_client_id_in_time() {
         let (config, mut all) = group(SHARED);
-        let counts = [0, 59, 60, 100_000_000].map(|at| count_away(&mut all, &config, at));
+        let counts = [0, 14, 15, 100_000_000].map(|at| count_away(&mut all, &config, at));
         assert_eq!(counts, [0, 0, 1, 1]);
+    }
+
+    #[test]
+    fn a_member_whose_client_id_has_a_variable_is_away_and_not_left_behind() {
+        let (config, mut all) = group(SHARED);
+        all[1].base_client_id = all[1].client_id.clone();
+        assert_eq!([0, 60].map(|at| count_away(&mut all, &config, at)), [0, 1]);
+        assert_eq!(
+            left_behind(&mut all, &config, Timestamp::from_millis(60_000)),
+            []
+        );
     }
 
     #[test]
@@ -479,6 +534,14 @@ routes:
         count_away(&mut all, &config, 0);
         let ids: Vec<_> = all.iter().map(|it| it.client_id.as_str()).collect();
         assert_eq!(ids, ["member"]);
+    }
+
+    #[test]
+    fn i33_the_file_can_give_up_all_members_with_an_earlier_client_id() {
+        let (config, mut all) = group(&format!("{SHARED}\nremoved: [earlier]"));
+        all[1].base_client_id = "earlier".to_owned();
+        count_away(&mut all, &config, 0);
+        assert_eq!(all.len(), 1);
     }
 
     #[test]

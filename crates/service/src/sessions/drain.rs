@@ -15,7 +15,7 @@ use crate::sessions::client_ids::ClientIdRecorder;
 use crate::sessions::{Sessions, roles, wanted};
 
 /// How often the new sessions are asked whether they have subscribed.
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// A drained session disconnects when it has received nothing for this long. MQTT has no mark for the
 /// end of a backlog, and some brokers send theirs slowly (I36).
 const QUIET_TIME: Duration = Duration::from_secs(10);
@@ -103,7 +103,7 @@ impl SourceDrain {
         );
         if is_empty && !self.publishes {
             if !self.is_leaving {
-                self.until_quiet().await;
+                until_quiet(&*self.reader).await;
             }
             progress.set_stage(&self.session, DrainStage::Closed);
             drop(self.reader.resubscribe(DesiredSubscriptions {
@@ -119,7 +119,7 @@ impl SourceDrain {
     /// messages that are in flight. So the bindings that send with this session deliver their queues first.
     async fn delete_session(&self, progress: &Retirements) {
         progress.set_stage(&self.session, DrainStage::Deleting);
-        self.until_quiet().await;
+        until_quiet(&*self.reader).await;
         progress.until_delivered(&self.session).await;
         self.reader.delete_session().await;
         info!(
@@ -128,21 +128,21 @@ impl SourceDrain {
             "the broker keeps nothing for this replica any more"
         );
     }
+}
 
-    /// Waits until all messages have settled, and one connection has then brought none for [`QUIET_TIME`].
-    async fn until_quiet(&self) {
-        let activity = || {
-            let stats = self.reader.stats();
-            (stats.connected, stats.connects, stats.received)
-        };
-        loop {
-            self.reader.backlog_settled().await;
-            let before = activity();
-            sleep(QUIET_TIME).await;
-            self.reader.backlog_settled().await;
-            if activity() == before {
-                return;
-            }
+/// Waits until all messages have settled, and one connection has then brought none for [`QUIET_TIME`].
+pub(super) async fn until_quiet(reader: &dyn SessionReader) {
+    let activity = || {
+        let stats = reader.stats();
+        (stats.connected, stats.connects, stats.received)
+    };
+    loop {
+        reader.backlog_settled().await;
+        let before = activity();
+        sleep(QUIET_TIME).await;
+        reader.backlog_settled().await;
+        if activity() == before {
+            return;
         }
     }
 }

@@ -4,7 +4,9 @@
 mod database;
 
 use std::sync::Arc;
+use std::time::Duration;
 
+use bridge_config::types::duration;
 use bridge_config::{Cursor, Schema};
 use bridge_core::{BoxFuture, PluginSettings};
 use bridge_lease::LeaseTimes;
@@ -41,6 +43,10 @@ struct PostgresSection {
     database: DatabaseSection,
     #[serde(flatten)]
     times: LeaseTimes,
+    /// How long a member of a `$share` group may be away before another member ends its
+    /// subscriptions and receives the messages that the broker has kept for it.
+    #[schemars(transform = duration("15s", "7d"), extend("default" = "30s"))]
+    member_timeout: Duration,
 }
 
 impl StoreProvider for PostgresProvider {
@@ -59,6 +65,7 @@ impl StoreProvider for PostgresProvider {
             instance_id: lease_owner(section)?,
             database: database?,
             lease: fields.times.settings(),
+            member_timeout: fields.member_timeout,
         }))
     }
 

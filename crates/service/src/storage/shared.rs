@@ -9,6 +9,7 @@
 mod adoption;
 mod fencing;
 mod queues;
+mod transfer;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -24,6 +25,7 @@ use bridge_queue::LockedFolder;
 use bridge_queue_postgres::{
     LostCommits, Ownership, QueueDatabase, QueueOwner, SharedStore, TRAIL_WRITER_SUFFIX,
 };
+use bridge_runtime::operator::RuntimeHandle;
 use bridge_runtime::{ConditionType, QueueNames, RouteSpec, ServiceFacts, Symptom};
 use bridge_trail::TrailStorage;
 use parking_lot::{Mutex, RwLock};
@@ -36,6 +38,7 @@ use uuid::{NoContext, Uuid};
 use self::adoption::Adopter;
 use self::fencing::FencingGuard;
 use self::queues::ReplicaQueues;
+use self::transfer::TransferTask;
 use super::disk::DiskBudget;
 use super::{OpenStore, StoreContext};
 use crate::config::Config;
@@ -203,6 +206,15 @@ impl Replica {
     /// Called once, when the routes run.
     pub(crate) fn begin(&self) {
         self.queues.stores().for_each(|store| store.keep_open());
+    }
+
+    /// Moves backlogs between this replica and the other members of its groups. Never returns.
+    pub(crate) fn transfers(
+        &self,
+        runtime: Arc<RuntimeHandle>,
+    ) -> impl Future<Output = ()> + use<> {
+        let (store, member) = (self.queues.own.clone(), self.queues.owner.replica.clone());
+        TransferTask::new(store, member, runtime, self.is_leaving.clone()).run()
     }
 
     /// Exclusive sessions connect when their queues are open.

@@ -15,6 +15,8 @@ mod connection;
 mod error;
 #[cfg(feature = "client")]
 mod heartbeat;
+#[cfg(feature = "client")]
+mod pool;
 mod section;
 #[cfg(feature = "client")]
 mod settings;
@@ -31,6 +33,8 @@ pub use connect::{Connector, Prepare};
 pub use connection::{Connection, SqlParameter, TableRights};
 #[cfg(feature = "client")]
 pub use error::{ConnectError, cause};
+#[cfg(feature = "client")]
+pub use pool::QueryPool;
 pub use section::DatabaseSection;
 #[cfg(feature = "client")]
 pub use settings::{DatabasePassword, InvalidPostgresUrl, PostgresSettings};

@@ -6,7 +6,6 @@
 use std::time::Duration;
 
 use bridge_core::{BoxFuture, Name, StateStore, StoreError};
-use parking_lot::Mutex;
 use tokio_postgres::Row;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
@@ -14,6 +13,7 @@ use tokio_postgres::types::Type;
 use crate::connect::Connector;
 use crate::connection::{Connection, SqlParameter};
 use crate::error::{ConnectError, cause};
+use crate::pool::QueryPool;
 use crate::settings::PostgresSettings;
 
 /// How long the hosts may take to accept a connection.
@@ -32,8 +32,7 @@ const ROW: &str = "scope = $1 AND name = $2";
 pub struct PostgresState {
     connector: Connector,
     scope: String,
-    /// A request takes the connection out, so that it closes if the request is given up.
-    idle: Mutex<Option<Connection>>,
+    pool: QueryPool,
 }
 
 impl PostgresState {
@@ -51,8 +50,13 @@ impl PostgresState {
         Self {
             connector: Connector::new(settings),
             scope,
-            idle: Mutex::default(),
+            pool: QueryPool::new(1),
         }
+    }
+
+    /// Uses the connections of `pool`, and none of its own.
+    pub fn in_pool(self, pool: QueryPool) -> Self {
+        Self { pool, ..self }
     }
 
     /// Runs a statement whose parameters are the scope and `texts`. Without the table, there are no
@@ -65,9 +69,8 @@ impl PostgresState {
     ) -> Result<Vec<Row>, ConnectError> {
         let mut parameters: Vec<SqlParameter<'_>> = vec![(&self.scope, Type::TEXT)];
         parameters.extend(texts.iter().map(|text| (text as _, Type::TEXT)));
-        let idle = || self.idle.lock();
-        let kept = idle().take().filter(Connection::is_usable);
-        let connection = match kept {
+        let _permit = self.pool.permit().await;
+        let connection = match self.pool.take() {
             Some(connection) => connection,
             None => self.connector.connect(CONNECT_TIMEOUT, &()).await?,
         };
@@ -82,7 +85,7 @@ impl PostgresState {
         }
         let rows = rows.map_err(explained)?;
         connection.check_timeline()?;
-        *idle() = Some(connection);
+        self.pool.put(connection);
         Ok(rows)
     }
 

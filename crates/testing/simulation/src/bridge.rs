@@ -24,7 +24,7 @@ use bridge_runtime::{
 };
 use bridge_service::{
     Config, Environment, Identity, LogLevel, Mode, Observer, Registry, ReloadError, Service,
-    SharedQueue, StoreConfig,
+    SharedQueue, StoreConfig, Suffix,
 };
 use bridge_testkit::{ProtocolLevel, ScrapedMetrics, SeededRng};
 use bridge_transport::{Address, Brokers, Endpoint, Network, SessionConfig, SessionKind};
@@ -39,7 +39,7 @@ use crate::disk::{self, FreeSpace};
 use crate::network::lease::{LeaseLine, PAIR, SimLeases};
 use crate::network::state::StateLine;
 use crate::network::{SimNetwork, Uplink};
-use crate::plan::{BACK, Binding, Layout, Plan, ROUTES, SOURCE, set_steps};
+use crate::plan::{BACK, Binding, GroupSetup, Layout, Plan, ROUTES, SOURCE, set_steps};
 use crate::server::SimServer;
 use crate::storage::{SimJournal, SimStore};
 use crate::surroundings::Surroundings;
@@ -56,6 +56,8 @@ pub const SPARE: &str = "spare-";
 const FILTERS: [&str; 2] = ["t/#", OTHER_FILTER];
 /// The second filter. Only the messages of a second route match it.
 pub const OTHER_FILTER: &str = "u/#";
+/// The filters of a group.
+pub const SHARED_FILTERS: [&str; 2] = ["$share/g/t/#", "$share/g/u/#"];
 /// How long a refused message may be deferred.
 pub const WINDOW: Duration = Duration::from_secs(900);
 /// How often a deferred message is retried.
@@ -79,8 +81,9 @@ pub struct Bridge {
     trace: Arc<Trace>,
     network: Arc<SimNetwork>,
     clock: Arc<SimClock>,
-    /// The number of the instance in a pair.
+    /// The number of the instance in a pair or a group.
     instance: u32,
+    group: Option<GroupSetup>,
     /// Whether the instance shares a lease with another one.
     pair: bool,
     leases: Arc<SimLeases>,
@@ -146,6 +149,16 @@ fn name(text: &str) -> Name {
 /// The name or the id of a binding.
 pub fn key(route: &str, binding: &str) -> BindingKey {
     BindingKey::new(name(route), name(binding))
+}
+
+/// The `bridge.instance_id` of an instance, which is also its hostname.
+pub fn instance_id(instance: u32) -> String {
+    format!("bridge-{instance}")
+}
+
+/// The client id of a member of a group, as with `client_id_suffix: hostname`.
+pub fn member_client_id(base: &str, member: u32) -> String {
+    format!("{base}-{}", instance_id(member))
 }
 
 fn queue_key(binding: BindingKey, session: &str) -> BindingKey {
@@ -255,10 +268,14 @@ fn route(
 }
 
 impl Bridge {
-    /// A bridge that does not run yet. `instance` is 0 or 1 in a pair.
+    /// A bridge that does not run yet. `instance` is 0 or 1 in a pair, or the number of a member.
     pub fn new(plan: &Plan, around: &Surroundings, instance: u32) -> Self {
         let spare = plan.spare && instance > 0;
-        let filters = if spare { ["no/t", "no/u"] } else { FILTERS };
+        let filters = match plan.group {
+            Some(_) => SHARED_FILTERS,
+            None if spare => ["no/t", "no/u"],
+            None => FILTERS,
+        };
         let subscription = |filter| Subscription {
             filter: TopicFilter::parse(filter).unwrap(),
             qos: QoS::ExactlyOnce,
@@ -336,11 +353,15 @@ impl Bridge {
         for session in sessions.values_mut().filter(|_| spare) {
             session.client_id = format!("{SPARE}{}", session.client_id);
         }
+        for session in sessions.values_mut().filter(|_| plan.group.is_some()) {
+            session.client_id = member_client_id(&session.client_id, instance);
+        }
         let mut bridge = Self {
             trace: Arc::clone(&around.trace),
             network: Arc::clone(&around.network),
             clock: Arc::clone(&around.clock),
             instance,
+            group: plan.group,
             pair: plan.pair,
             leases: Arc::clone(&around.leases),
             database: plan.shared.then(|| Arc::clone(&around.database)),
@@ -468,10 +489,6 @@ impl Bridge {
         &self.stops
     }
 
-    fn instance_id(&self) -> String {
-        format!("bridge-{}", self.instance)
-    }
-
     /// The present configuration, for the process that has `uplink`. The paths and the database in
     /// it are not used, because the environment replaces the stores.
     fn config(&self, uplink: &Arc<Uplink>) -> Config {
@@ -500,10 +517,12 @@ impl Bridge {
                     SessionKind::Ephemeral => Mode::Ephemeral,
                     SessionKind::Persistent { .. } => Mode::Persistent,
                 },
-                suffix: None,
+                suffix: self.group.map(|_| Suffix::Hostname),
                 client_id: session.client_id.clone(),
                 // A spare is a replica with the same file, as with `client_id_suffix`.
-                base_client_id: session.client_id.trim_start_matches(SPARE).to_owned(),
+                base_client_id: (session.client_id.trim_start_matches(SPARE))
+                    .trim_end_matches(&member_client_id("", self.instance))
+                    .to_owned(),
                 publisher_client_id: None,
             };
             (session.name.clone(), identity)
@@ -512,15 +531,18 @@ impl Bridge {
         if self.database.is_some() {
             store.settings = PluginSettings::new(SharedQueue {
                 database: PostgresSettings::parse("postgres://bridge@database/bridge").unwrap(),
-                instance_id: self.instance_id(),
+                instance_id: instance_id(self.instance),
                 lease: LeaseSettings::default(),
+                member_timeout: self
+                    .group
+                    .map_or(Duration::from_secs(30), |it| it.member_timeout),
             });
         }
         // A later run may find more deferred messages than it has room for.
         let factor = if self.life == 1 { 3 } else { 1 };
         let cache_limit = self.cache_limit.map_or(u64::MAX, |bytes| factor * bytes);
         Config {
-            replica: None,
+            replica: self.group.map(|_| instance_id(self.instance)),
             bridge_id: name(BRIDGE_ID),
             data_dir: DATA_DIR.into(),
             limits: bridge_service::LimitSettings::default(),
@@ -536,7 +558,7 @@ impl Bridge {
             lease: self.pair.then(|| LeaseConfig {
                 store: LeaseLocation::File(DATA_DIR.into()),
                 name: name(PAIR),
-                instance_id: self.instance_id(),
+                instance_id: instance_id(self.instance),
                 settings: LeaseSettings::default(),
             }),
             routes: self.routes.clone(),

@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use bridge_testkit::codec::{RawProperty, RawPublish};
 use parking_lot::{Mutex, MutexGuard};
+use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use crate::network::{End, SimHost};
@@ -36,6 +37,8 @@ pub struct SimBroker {
     name: &'static str,
     trace: Arc<Trace>,
     state: Mutex<SimBrokerState>,
+    /// Notified at each CONNECT.
+    connected: Notify,
 }
 
 #[derive(Debug)]
@@ -44,6 +47,8 @@ struct SimBrokerState {
     sessions: BTreeMap<String, BrokerSession>,
     /// The retained messages by topic, with the time at which they were published.
     retained: BTreeMap<String, (Instant, RawPublish)>,
+    /// For each `$share` filter, the client id that has got its latest message.
+    turns: BTreeMap<String, String>,
     /// The number of connections so far.
     connections: u64,
     record: Record,
@@ -59,9 +64,11 @@ impl SimBroker {
                 policy,
                 sessions: BTreeMap::new(),
                 retained: BTreeMap::new(),
+                turns: BTreeMap::new(),
                 connections: 0,
                 record: Record::default(),
             }),
+            connected: Notify::new(),
         })
     }
 
@@ -95,6 +102,22 @@ impl SimBroker {
         sessions
             .map(|(id, session)| (id.clone(), session.unacknowledged().collect()))
             .collect()
+    }
+
+    /// The filters of a session, if the broker has it and would keep it for `time` without a client.
+    pub fn filters_kept_for(&self, client_id: &str, time: Duration) -> Option<Vec<String>> {
+        let state = self.state();
+        let session = state.sessions.get(client_id)?;
+        (session.expiry >= time).then(|| session.filters.keys().cloned().collect())
+    }
+
+    /// Waits for the next CONNECT with this client id.
+    pub async fn connection_of(&self, client_id: &str) {
+        let before = self.with_record(|record| record.clients.len());
+        let has_come = |it: &Record| it.clients[before..].iter().any(|(_, id)| id == client_id);
+        while !self.with_record(has_come) {
+            self.connected.notified().await;
+        }
     }
 
     /// Publishes a message directly at this broker, without the simulated network.
@@ -139,7 +162,7 @@ impl SimBrokerState {
     fn distribute(&mut self, publish: &RawPublish) {
         self.retain(publish);
         let now = Instant::now();
-        let mut wanted = false;
+        let mut wanted = self.share(publish, now);
         for (id, session) in &mut self.sessions {
             if let Some(number) = number_of(&publish.payload) {
                 let filters = session
@@ -154,6 +177,35 @@ impl SimBrokerState {
         if !wanted && let Some(number) = number_of(&publish.payload) {
             self.record.lost.insert(number, LossCause::NoSession);
         }
+    }
+
+    /// Gives a message to one member of each group with a matching `$share` filter. The members take
+    /// turns, also those that are offline, as in Mosquitto. Returns whether there is such a group.
+    fn share(&mut self, publish: &RawPublish, now: Instant) -> bool {
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        for (id, session) in &self.sessions {
+            for filter in session.filters.keys() {
+                let shared = filter
+                    .strip_prefix("$share/")
+                    .and_then(|it| it.split_once('/'));
+                if shared.is_some_and(|(_, pattern)| matches(pattern, &publish.topic)) {
+                    groups.entry(filter.clone()).or_default().push(id.clone());
+                }
+            }
+        }
+        for (filter, members) in &groups {
+            let turn = self.turns.entry(filter.clone()).or_default();
+            let next = members.iter().find(|id| **id > *turn);
+            turn.clone_from(next.unwrap_or(&members[0]));
+            if let Some(number) = number_of(&publish.payload) {
+                let matched = self.record.matched.entry(number).or_default();
+                matched.push((turn.clone(), filter.clone()));
+            }
+            let session = self.sessions.get_mut(turn).expect("a member");
+            let subscription = [session.filters[filter]];
+            session.add(publish, &subscription, &self.policy, now, &mut self.record);
+        }
+        !groups.is_empty()
     }
 
     fn retain(&mut self, publish: &RawPublish) {

@@ -16,14 +16,15 @@ use bridge_core::{
     QueueId, ReadFrom, ReadLimit, Seq, StateStore, StoreError, StoredEntry,
 };
 use bridge_queue_postgres::{
-    BlockIndex, CommitResult, DeadLetterTotals, OpenedQueues, QueueDatabase, QueueOwner,
-    RetainedUpdates, TransactionBatch, TransactionError,
+    BlockIndex, CommitResult, DeadLetterTotals, OpenedQueues, OtherOwner, QueueDatabase,
+    QueueOwner, RetainedUpdates, TransactionBatch, TransactionError,
 };
 use bridge_testkit::SeededRng;
 use parking_lot::{Mutex, MutexGuard};
-use tokio::sync::oneshot;
+use tokio::sync::{Notify, oneshot};
 use tokio::time::sleep;
 
+pub use self::tables::QueueMove;
 use self::tables::Tables;
 use crate::network::state::{StateHost, StateLine};
 use crate::network::{Reach, Uplink};
@@ -44,6 +45,9 @@ pub struct SimDatabase {
     writing: tokio::sync::Mutex<()>,
     access: Mutex<Access>,
     transactions: AtomicU64,
+    /// The members whose queues another process has asked to adopt, in order.
+    adoptions: Mutex<Vec<String>>,
+    adoption_began: Notify,
     /// The longest way of a request or an answer, in microseconds.
     longest_way: u64,
 }
@@ -70,6 +74,8 @@ impl SimDatabase {
                 loses_answers: false,
             }),
             transactions: AtomicU64::new(0),
+            adoptions: Mutex::default(),
+            adoption_began: Notify::new(),
             longest_way: u64::try_from(longest_round_trip.as_micros() / 2).unwrap_or(u64::MAX),
         }
     }
@@ -104,6 +110,31 @@ impl SimDatabase {
             QueueId::of(key).is_some_and(|id| id.binding == *binding)
                 && crate::broker::number_of(&stored.message.payload) == Some(number)
         })
+    }
+
+    /// The numbers of the messages that are queued, deferred or dead letters, at any owner.
+    pub fn stored(&self) -> Vec<u64> {
+        let tables = self.tables();
+        let payloads = tables.stored().map(|it| &it.message.payload);
+        payloads
+            .filter_map(|payload| crate::broker::number_of(payload))
+            .collect()
+    }
+
+    /// The adoptions and transfers that have moved messages between members.
+    pub fn moves(&self) -> Vec<QueueMove> {
+        self.tables().moves.clone()
+    }
+
+    /// Waits until a process sends the transaction that adopts a queue of `member`.
+    pub async fn adoption_of(&self, member: &str) {
+        let before = self.adoptions.lock().len();
+        while !self.adoptions.lock()[before..]
+            .iter()
+            .any(|it| it == member)
+        {
+            self.adoption_began.notified().await;
+        }
     }
 
     /// How many transactions have been begun to change queues.
@@ -213,7 +244,7 @@ impl DatabaseLine {
     async fn connect(&self) -> Result<(), StoreError> {
         self.lives().await;
         let reach = self.database.access().reach;
-        match reach {
+        match self.uplink.database_fault().unwrap_or(reach) {
             Reach::Open => Ok(()),
             Reach::Refused => {
                 sleep(self.database.way()).await;
@@ -305,6 +336,9 @@ impl QueueDatabase for DatabaseLine {
         owner: &'a QueueOwner,
         from: &'a str,
     ) -> BoxFuture<'a, Result<OpenedQueues, TransactionError<OpenedQueues>>> {
+        let member = self.database.tables().member_of(from);
+        self.database.adoptions.lock().extend(member);
+        self.database.adoption_began.notify_waiters();
         let (to, from) = (owner.name.clone(), from.to_owned());
         Box::pin(self.transaction(owner, move |tables| tables.adopt(&to, &from)))
     }
@@ -396,7 +430,7 @@ impl QueueDatabase for DatabaseLine {
     fn others<'a>(
         &'a self,
         owner: &'a QueueOwner,
-    ) -> BoxFuture<'a, Result<Vec<String>, StoreError>> {
+    ) -> BoxFuture<'a, Result<Vec<OtherOwner>, StoreError>> {
         Box::pin(self.query(|tables| tables.others(&owner.name)))
     }
 

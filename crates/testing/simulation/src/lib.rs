@@ -20,6 +20,7 @@
 //!
 //! The seeds from [`STEPPING`](plan::STEPPING) on give worlds with steps that drop, split and fail.
 //! Those from [`METERING`](plan::METERING) on give worlds with windows, alarms and a Sparkplug node.
+//! Those from [`GROUPING`](plan::GROUPING) on give a `$share` group that grows, shrinks and restarts.
 //!
 //! ```text
 //!   seed ─► Plan ─► World ─┬─ Bridge: Reader ─► Runtime ─► Writer    (real)

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use std::{fs, io, thread};
 
-use bridge_simulation::plan::{BATCHING, CHANGING, METERING, STEPPING, TWO_WAY};
+use bridge_simulation::plan::{BATCHING, CHANGING, GROUPING, METERING, STEPPING, TWO_WAY};
 use bridge_simulation::{Plan, Without, WorldOutcome};
 use bridge_testkit::ExceptionCounts;
 use parking_lot::Mutex;
@@ -50,7 +50,8 @@ pub(crate) fn end(outcome: &WorldOutcome) -> String {
 
 /// Runs worlds for the time `lasts`, beginning with the seed `first`, one at a time on each core.
 /// About a third of the worlds have changes of the configuration, a thirteenth have a server as their
-/// destination, a thirteenth have steps, a thirteenth have meters, and two of five others get a way back.
+/// destination, a thirteenth have steps, a thirteenth have meters, a thirteenth have a group, and two of
+/// five others get a way back.
 pub(crate) fn run(first: u64, lasts: Duration) -> ExitCode {
     println!("running worlds for {lasts:?}, beginning with seed {first}");
     let end = Instant::now() + lasts;
@@ -71,6 +72,8 @@ pub(crate) fn run(first: u64, lasts: Duration) -> ExitCode {
                 seed % TWO_WAY + STEPPING
             } else if seed % 13 == 6 {
                 seed % TWO_WAY + METERING
+            } else if seed % 13 == 7 {
+                seed % TWO_WAY + GROUPING
             } else if seed % 5 < 2 {
                 seed % TWO_WAY + TWO_WAY
             } else {

@@ -15,11 +15,15 @@ use bridge_transport::{BrokerAddress, Dialer, Duplex};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep};
 
+use crate::bridge::LIVES;
 use crate::network::lease::SimLeases;
 use crate::trace::Trace;
 pub use line::End;
 use line::Line;
 use serde::{Deserialize, Serialize};
+
+/// The name of the host with the database and the leases.
+pub const DATABASE: &str = "database";
 
 /// The direction in which bytes are sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,6 +84,16 @@ struct NetworkState {
     /// The numbers of the processes that have ended.
     dead: BTreeSet<u32>,
     connects: Vec<(Instant, u32)>,
+    /// The hosts that single instances of the bridge cannot reach.
+    cut_off: BTreeMap<(u32, &'static str), Reach>,
+}
+
+impl NetworkState {
+    /// What the line of this process does to a connection, whatever the host does.
+    fn reach_from(&self, life: u32, host: &str) -> Option<Reach> {
+        let mut lines = self.cut_off.iter();
+        lines.find_map(|(line, reach)| (*line == (life / LIVES, host)).then_some(*reach))
+    }
 }
 
 #[derive(Debug)]
@@ -100,6 +114,7 @@ impl SimNetwork {
                 hosts: BTreeMap::new(),
                 dead: BTreeSet::new(),
                 connects: Vec::new(),
+                cut_off: BTreeMap::new(),
             }),
         }
     }
@@ -132,6 +147,21 @@ impl SimNetwork {
         let NetworkState { chance, hosts, .. } = &mut *state;
         for (_, line) in hosts.get_mut(host).iter_mut().flat_map(|site| &site.lines) {
             line.cut(chance);
+        }
+    }
+
+    /// Sets what happens to the connections of one instance to a host. Unless `reach` is
+    /// [`Reach::Open`], its existing connections are cut.
+    pub fn set_reach_from(&self, instance: u32, host: &'static str, reach: Reach) {
+        let state = &mut *self.state();
+        if reach == Reach::Open {
+            state.cut_off.remove(&(instance, host));
+            return;
+        }
+        state.cut_off.insert((instance, host), reach);
+        let lines = state.hosts.get(host).into_iter().flat_map(|it| &it.lines);
+        for (_, line) in lines.filter(|(life, _)| life / LIVES == instance) {
+            line.cut(&mut state.chance);
         }
     }
 
@@ -170,11 +200,13 @@ impl SimNetwork {
     async fn connect(&self, life: u32, address: &str) -> io::Result<End> {
         let (reach, delay) = {
             let mut state = self.state();
+            let own = state.reach_from(life, address);
             let NetworkState { chance, hosts, .. } = &mut *state;
             let site = hosts.get(address).ok_or(io::ErrorKind::NotFound)?;
             let delay = site.link.latency;
             let jitter = chance.below(1 + u64::try_from(delay.as_micros()).unwrap_or(u64::MAX) / 4);
-            (site.reach, delay * 2 + Duration::from_micros(jitter))
+            let reach = own.unwrap_or(site.reach);
+            (reach, delay * 2 + Duration::from_micros(jitter))
         };
         if reach == Reach::Silent {
             self.trace
@@ -186,16 +218,17 @@ impl SimNetwork {
         if state.dead.contains(&life) {
             return Err(io::ErrorKind::NetworkDown.into());
         }
+        let own = state.reach_from(life, address);
         let site = state
             .hosts
             .get_mut(address)
             .ok_or(io::ErrorKind::NotFound)?;
-        if site.reach != Reach::Open {
+        if own.unwrap_or(site.reach) != Reach::Open {
             self.trace
                 .note(address, format_args!("refuses life {life} the connection"));
             return Err(io::ErrorKind::ConnectionRefused.into());
         }
-        let (near, far, handle) = Line::new(site.link);
+        let (near, far, handle) = Line::new(site.link, life);
         site.lines.retain(|(_, line)| line.stands());
         site.lines.push((life, handle));
         let host = Arc::clone(&site.host);
@@ -221,6 +254,11 @@ impl Uplink {
     /// Whether the process has ended.
     pub fn is_dead(&self) -> bool {
         self.network.state().dead.contains(&self.life)
+    }
+
+    /// What happens to a request, if this process is cut off from the database.
+    pub fn database_fault(&self) -> Option<Reach> {
+        self.network.state().reach_from(self.life, DATABASE)
     }
 }
 

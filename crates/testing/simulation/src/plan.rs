@@ -2,6 +2,7 @@
 
 mod changes;
 mod edit;
+mod group;
 mod layout;
 mod load;
 pub(crate) mod meters;
@@ -26,6 +27,7 @@ use crate::broker::{BrokerRefusal, Rule, Which};
 use crate::network::{Direction, Link, Reach};
 pub use changes::{Activation, CHANGING, ChangeSetup, FirstRoute, Rollout};
 pub use edit::Edit;
+pub use group::{Exit, GROUPING, GroupSetup, MemberFault, Return};
 pub use layout::{Layout, LayoutBinding, LayoutQueue, LayoutRoute, LayoutSession, TOPICS};
 pub use load::{Bottleneck, CONGESTED};
 pub use meters::{METERING, MeterJob, MeterSetup};
@@ -123,6 +125,8 @@ pub struct Plan {
     pub server: Option<ServerSetup>,
     /// Set if the messages are readings, and the bindings have steps with a durable state.
     pub meters: Option<MeterSetup>,
+    /// Set if the bridges are the members of a `$share` group.
+    pub group: Option<GroupSetup>,
 }
 
 /// One binding.
@@ -231,6 +235,8 @@ pub enum Trouble {
     BindingChanges(&'static str),
     /// The sessions, routes or bindings in the configuration change.
     Change(Rollout),
+    /// A fault of the member of a group that has this number.
+    Member(u32, MemberFault),
     /// An operator redrives all dead letters.
     Redrive,
     /// An operator deletes all dead letters.
@@ -344,6 +350,9 @@ impl Plan {
     }
 
     fn with_enough_memory(seed: u64) -> Self {
+        if seed >= GROUPING {
+            return Self::with_group(seed);
+        }
         if seed >= METERING {
             return Self::with_meters(seed);
         }
@@ -410,6 +419,7 @@ impl Plan {
             cache_limit: None,
             has_steps: false,
             meters: None,
+            group: None,
             shared,
             segment_bytes: draw.pick(&[16 << 10, 64 << 10]),
             disk_budget: (!shared && matches!(seed % 16, 3 | 6))
@@ -790,6 +800,9 @@ impl fmt::Display for Plan {
         }
         if let Some(meters) = &self.meters {
             writeln!(f, "  {meters:?}")?;
+        }
+        if let Some(group) = &self.group {
+            writeln!(f, "  {group:?}")?;
         }
         if let Some(server) = &self.server {
             writeln!(f, "  {server:?}")?;

@@ -1,5 +1,7 @@
 //! Runs one world from its start to the judgement.
 
+mod group;
+
 use std::time::Duration;
 
 use bridge_control::JobKind;
@@ -13,7 +15,7 @@ use crate::judge::{self, Finding, Times};
 use crate::machine;
 use crate::network::{Direction, Reach};
 use crate::operator::{Operator, attend};
-use crate::plan::{BEFORE, Bottleneck, Fault, Plan, SOURCE, Trouble};
+use crate::plan::{BEFORE, Bottleneck, Fault, MemberFault, Plan, SOURCE, Trouble};
 use crate::surroundings::Surroundings;
 
 /// How long a world stays quiet before it is judged. Most of its CPU time goes to idle timers, so this
@@ -52,6 +54,9 @@ pub fn run(plan: &Plan, shown: bool) -> std::io::Result<WorldOutcome> {
 async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
     machine::follow_virtual_time();
     let around = Surroundings::new(plan, shown);
+    if let Some(group) = plan.group {
+        return group::live(plan, group, &around).await;
+    }
     let instances = 0..1 + u32::from(plan.pair || plan.spare);
     let mut bridges: Vec<_> = instances
         .map(|instance| Bridge::new(plan, &around, instance))
@@ -113,16 +118,22 @@ async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
         pair => judge::judge_pair(plan, pair, &around, times).await,
     };
     findings.extend(judge::judge_way_back(plan, &bridges, &around, times).await);
-    let mut exceptions = ExceptionCounts::default();
-    for exception in findings.iter().filter_map(|finding| finding.excuse) {
-        exceptions.add(exception, 1);
-    }
-    findings.retain(|finding| finding.excuse.is_none());
-    WorldOutcome {
-        findings,
-        exceptions,
-        lasted: BEFORE + start.elapsed(),
-        digest: around.trace.digest(),
+    WorldOutcome::new(findings, &around, start)
+}
+
+impl WorldOutcome {
+    fn new(mut findings: Vec<Finding>, around: &Surroundings, start: Instant) -> Self {
+        let mut exceptions = ExceptionCounts::default();
+        for exception in findings.iter().filter_map(|finding| finding.excuse) {
+            exceptions.add(exception, 1);
+        }
+        findings.retain(|finding| finding.excuse.is_none());
+        Self {
+            findings,
+            exceptions,
+            lasted: BEFORE + start.elapsed(),
+            digest: around.trace.digest(),
+        }
     }
 }
 
@@ -169,12 +180,16 @@ impl Surroundings {
                     operator.begin(*rollout, bridges, instance).await;
                 }
                 Trouble::Change(rollout) => operator.finish(rollout.by, bridges, instance).await,
-                _ => self.turn(trouble, begins, &mut bridges[instance]).await,
+                _ => {
+                    self.turn(trouble, begins);
+                    turn_bridge(trouble, begins, &mut bridges[instance]).await;
+                }
             }
         }
     }
 
-    async fn turn(&self, trouble: &Trouble, begins: bool, bridge: &mut Bridge) {
+    /// Begins or ends a fault of the network, a broker, the clock or the database.
+    fn turn(&self, trouble: &Trouble, begins: bool) {
         let network = &self.network;
         let broker = |host: &str, change: &dyn Fn(&mut Policy)| {
             if let Some(broker) = self.brokers.get(host) {
@@ -223,17 +238,7 @@ impl Surroundings {
                 network.hold(host, Direction::ToBroker, begins);
                 network.hold(host, Direction::ToBridge, begins);
             }
-            Trouble::Kill if begins && bridge.runs() => bridge.kill().await,
-            Trouble::Stop if begins && bridge.runs() => bridge.stop().await,
-            Trouble::Kill | Trouble::Stop | Trouble::PowerCut(_) if !begins && !bridge.runs() => {
-                bridge.start().await;
-            }
-            Trouble::Halt if begins => bridge.halt(),
-            Trouble::Halt => bridge.go_on(),
             Trouble::Jump(seconds) if begins => self.clock.jump(*seconds),
-            Trouble::DiskFull => bridge.fill_disk(begins),
-            Trouble::SyncsFail(count) if begins => bridge.fail_syncs(*count),
-            Trouble::PowerCut(damages) if begins => bridge.cut_power(*damages).await,
             Trouble::Ungranted(closes) => {
                 broker(SOURCE, &|policy| {
                     policy.ungranted.clear();
@@ -258,27 +263,39 @@ impl Surroundings {
                 self.database.set_reach(reach);
             }
             Trouble::AnswersLost => self.database.lose_answers(begins),
-            Trouble::Paused(binding) => bridge.set_paused(binding, begins),
-            Trouble::SessionChanges(host) => bridge.reload_session(&session_to(host)).await,
-            Trouble::BindingChanges(binding) => bridge.reload_binding(binding).await,
-            Trouble::Redrive if begins => {
-                bridge.correct_steps().await;
-                bridge.start_job(JobKind::Redrive);
+            Trouble::Member(member, MemberFault::CutOff(host, reach)) => {
+                network.set_reach_from(*member, host, if begins { *reach } else { Reach::Open });
             }
-            Trouble::Delete if begins => bridge.start_job(JobKind::Delete),
-            Trouble::Cut(_)
-            | Trouble::Change(_)
-            | Trouble::Restart(..)
-            | Trouble::DeniedForGood(..)
-            | Trouble::Kill
-            | Trouble::Stop
-            | Trouble::PowerCut(_)
-            | Trouble::SyncsFail(_)
-            | Trouble::TakenOver(_)
-            | Trouble::Jump(_)
-            | Trouble::Redrive
-            | Trouble::Delete => {}
+            Trouble::Member(member, MemberFault::CutOffForGood(host, reach)) if begins => {
+                network.set_reach_from(*member, host, *reach);
+            }
+            _ => {}
         }
+    }
+}
+
+/// Begins or ends a fault of the bridge or its machine.
+async fn turn_bridge(trouble: &Trouble, begins: bool, bridge: &mut Bridge) {
+    match trouble {
+        Trouble::Kill if begins && bridge.runs() => bridge.kill().await,
+        Trouble::Stop if begins && bridge.runs() => bridge.stop().await,
+        Trouble::Kill | Trouble::Stop | Trouble::PowerCut(_) if !begins && !bridge.runs() => {
+            bridge.start().await;
+        }
+        Trouble::Halt if begins => bridge.halt(),
+        Trouble::Halt => bridge.go_on(),
+        Trouble::DiskFull => bridge.fill_disk(begins),
+        Trouble::SyncsFail(count) if begins => bridge.fail_syncs(*count),
+        Trouble::PowerCut(damages) if begins => bridge.cut_power(*damages).await,
+        Trouble::Paused(binding) => bridge.set_paused(binding, begins),
+        Trouble::SessionChanges(host) => bridge.reload_session(&session_to(host)).await,
+        Trouble::BindingChanges(binding) => bridge.reload_binding(binding).await,
+        Trouble::Redrive if begins => {
+            bridge.correct_steps().await;
+            bridge.start_job(JobKind::Redrive);
+        }
+        Trouble::Delete if begins => bridge.start_job(JobKind::Delete),
+        _ => {}
     }
 }
 

@@ -9,10 +9,13 @@ use std::sync::Mutex;
 use std::thread;
 use std::time::Duration;
 
+use bridge_runtime::OnFull;
 use bridge_simulation::Finding;
 use bridge_simulation::broker::{BrokerRefusal, Rule, Which};
+use bridge_simulation::network::Reach;
 use bridge_simulation::plan::{
-    BATCHING, Bottleneck, CHANGING, Fault, METERING, Plan, SOURCE, STEPPING, TWO_WAY, Trouble,
+    BATCHING, Bottleneck, CHANGING, Exit, Fault, GROUPING, GroupSetup, METERING, MemberFault, Plan,
+    Return, SOURCE, STEPPING, TWO_WAY, Trouble,
 };
 use bridge_testkit::{ProtocolLevel, RawPublish};
 
@@ -193,7 +196,7 @@ fn i31_no_bottleneck_costs_a_message() {
 fn a_seed_and_its_scenario_replay_to_the_last_event() {
     let events = |argument: &str| world(argument, "events");
     let mut different = BTreeSet::new();
-    for seed in [0, CHANGING + 4, BATCHING + 1, STEPPING + 1] {
+    for seed in [0, CHANGING + 4, BATCHING + 1, STEPPING + 1, GROUPING + 1] {
         let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("world-{seed}.yaml"));
         fs::write(&file, Plan::of(seed).to_scenario()).unwrap();
         let of_seed = events(&format!("--seed={seed}"));
@@ -299,4 +302,129 @@ fn i18_the_judge_notices_an_exclusive_session_that_writes_without_the_lease() {
     });
     assert!(with.is_empty(), "{with:?}");
     assert!(without.contains(&"I18"), "{without:?}");
+}
+
+/// Runs worlds that have to keep the promises. Each of the `events` has to occur in one of them.
+fn pass_with_events(arguments: impl IntoIterator<Item = String>, events: &[&str]) {
+    let mut missing = events.to_vec();
+    for argument in arguments {
+        let (text, kept) = world(&argument, "events");
+        let end = &text[text.find("ended after").unwrap()..];
+        assert!(kept, "cargo xtask simulate {argument}\n{end}");
+        missing.retain(|event| !text.contains(event));
+    }
+    assert!(missing.is_empty(), "no world had these events: {missing:?}");
+}
+
+#[test]
+fn i41_groups_that_grow_shrink_and_roll_deliver_every_message() {
+    let events = [
+        "queued messages were adopted",
+        "queued messages were given back",
+        "queued messages were given away",
+        "deferred messages were given away",
+        "the session of an absent member was drained",
+        "the session of a running member was drained",
+        "returns at an adoption",
+        "returns at a drain",
+        "loses an answer",
+    ];
+    // If the generator changes, choose a few seeds that have all these events again.
+    let seeds = [0, 2, 11, 15].map(|seed| format!("--seed={}", GROUPING + seed));
+    pass_with_events(seeds, &events);
+}
+
+#[test]
+#[ignore = "long suite: it runs many worlds"]
+fn i41_more_worlds_with_groups_keep_the_promises() {
+    keep_the_promises(GROUPING..GROUPING + 64);
+}
+
+/// Three members get 300 messages within 100 s. Each fault has its beginning and its length in seconds.
+fn group_of_three(faults: impl IntoIterator<Item = (u64, u64, Trouble)>) -> Plan {
+    let message = |number: u32| {
+        let publish = RawPublish::new("t/0", format!("{number} "));
+        (Duration::from_millis(333) * number, publish)
+    };
+    let fault = |(at, lasts, trouble)| Fault {
+        at: Duration::from_secs(at),
+        lasts: Duration::from_secs(lasts),
+        trouble,
+    };
+    Plan {
+        shared: true,
+        group: Some(GroupSetup {
+            members: 3,
+            member_timeout: Duration::from_secs(30),
+        }),
+        messages: (0..300).map(message).collect(),
+        faults: faults.into_iter().map(fault).collect(),
+        ..Plan::read(&scenario("bases/one_binding.yaml")).unwrap()
+    }
+}
+
+/// Returns the argument that runs the plan.
+fn saved(name: &str, plan: &Plan) -> String {
+    let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}.yaml"));
+    fs::write(&file, plan.to_scenario()).unwrap();
+    file.display().to_string()
+}
+
+const fn stops(member: u32, returns: Return) -> Trouble {
+    Trouble::Member(member, MemberFault::Away(Exit::Stop, returns))
+}
+
+/// Each of three members has 100 messages for a queue of `max_entries`.
+fn rollout_during_an_outage(max_entries: u64) -> Plan {
+    let mut plan = group_of_three([
+        (0, 120, Trouble::Refused("east")),
+        (50, 10, stops(2, Return::AtEnd)),
+        (65, 10, stops(1, Return::AtEnd)),
+        (80, 10, stops(0, Return::AtEnd)),
+    ]);
+    let binding = &mut plan.bindings[0];
+    (binding.max_entries, binding.on_full) = (max_entries, OnFull::DropOldest);
+    plan
+}
+
+#[test]
+fn i41_a_rollout_during_an_outage_drops_nothing() {
+    let world = saved("rollout", &rollout_during_an_outage(120));
+    pass_with_events([world], &["were adopted", "were given back"]);
+}
+
+#[test]
+fn i41_the_backlog_of_an_absent_member_displaces_nothing_during_an_outage() {
+    let mut plan = rollout_during_an_outage(120);
+    plan.faults.truncate(2);
+    // The broker keeps more for this member than the others have room for.
+    let away = &mut plan.faults[1];
+    (away.at, away.lasts) = (Duration::from_secs(60), Duration::from_secs(55));
+    pass_with_events([saved("late-return", &plan)], &["member was drained"]);
+}
+
+#[test]
+fn i41_the_judge_notices_a_group_that_drops_messages() {
+    let (text, _) = world(
+        &saved("overflow", &rollout_during_an_outage(80)),
+        "findings",
+    );
+    assert!(text.contains("I07:") && text.contains("I13:"), "{text}");
+}
+
+#[test]
+fn i41_a_group_that_grows_to_three_and_shrinks_to_two_strands_nothing() {
+    let plan = group_of_three([
+        (10, 0, Trouble::Member(1, MemberFault::Joins)),
+        (10, 0, Trouble::Member(2, MemberFault::Joins)),
+        (40, 0, stops(2, Return::Never)),
+    ]);
+    pass_with_events([saved("scaling", &plan)], &["member was drained"]);
+}
+
+#[test]
+fn i41_the_others_deliver_the_share_of_a_member_without_a_line() {
+    let cut = MemberFault::CutOffForGood("east", Reach::Silent);
+    let plan = group_of_three([(10, 0, Trouble::Member(1, cut))]);
+    pass_with_events([saved("cut-off", &plan)], &["were given away"]);
 }

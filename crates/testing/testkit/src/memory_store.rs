@@ -156,7 +156,7 @@ impl BindingViews {
             dead_letters: quantity(dead.map(|(stored, info)| stored.message.size() + info.size())),
             oldest: self.queue.values().next().map(|message| message.received),
             first: self.queue.keys().next().copied(),
-            room: None,
+            ..StoreUsage::default()
         }
     }
 

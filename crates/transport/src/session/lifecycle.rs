@@ -441,7 +441,9 @@ impl SessionLifecycle {
             "two replicas run with the same client_id, but in a `$share` subscription each needs \
              its own; set `client_id_suffix: hostname`, `session_mode: persistent` and \
              `assert_stable_client_identity: true`. Messages that wait for the old \
-             client id stay at the broker: see \"Scaling out and standing by\" in the book"
+             client id stay at the broker: see \"Scaling out and standing by\" in the book. Another \
+             possible cause: this replica cannot reach the database of the shared queue, so another \
+             replica considers it absent and connects with its client id"
         } else {
             "two replicas run with the same client_id, and disconnect each other; set \
              `session_mode: exclusive` with a `lease`, so that one waits for the other. A \

@@ -18,15 +18,15 @@ use crate::fixture::{
 const ALLOWED: &str = "topic readwrite #\n";
 
 /// Two brokers. The members reach the destination through a proxy, and the collector does not.
-struct Brokers {
-    source: Mosquitto,
-    destination: Mosquitto,
-    uplink: Proxy,
-    collector: MessageCollector,
+pub(super) struct Brokers {
+    pub(super) source: Mosquitto,
+    pub(super) destination: Mosquitto,
+    pub(super) uplink: Proxy,
+    pub(super) collector: MessageCollector,
 }
 
 impl Brokers {
-    async fn start() -> Self {
+    pub(super) async fn start() -> Self {
         let broker = || Mosquitto::builder().max_queued_messages(1_000_000).terse();
         let destination = broker().acl(ALLOWED).start().await;
         Self {
@@ -37,7 +37,7 @@ impl Brokers {
         }
     }
 
-    fn config(&self) -> TestConfig {
+    pub(super) fn config(&self) -> TestConfig {
         TestConfig::between(self.source.url(), self.uplink.url()).topics(&["$share/group/t/#"])
     }
 
@@ -45,13 +45,17 @@ impl Brokers {
         member_of(&self.config(), number).start().await
     }
 
-    async fn publish(&self, numbers: Range<u64>) {
+    pub(super) async fn publish(&self, numbers: Range<u64>) {
         publish(self.source.port(), numbers.map(|it| numbered("t", it, 64))).await;
     }
 
     /// Whether the source keeps a session for a member that does not run.
     async fn has_session(&self, number: usize) -> bool {
-        let options = ClientOptions::new(&format!("member-{number}")).manual_acks();
+        self.keeps_session_of(&format!("member-{number}")).await
+    }
+
+    pub(super) async fn keeps_session_of(&self, client_id: &str) -> bool {
+        let options = ClientOptions::new(client_id).manual_acks();
         let client = options.resumed(TIMEOUT).connect(self.source.port()).await;
         let client = client.unwrap();
         let is_present = client.connack().session_present;
@@ -66,12 +70,22 @@ fn member_of(config: &TestConfig, number: usize) -> BridgeBuilder {
     builder.replace("bridge-cloud", &format!("up-{number}"))
 }
 
-/// A replica with a shared queue, on the host `edge-<number>`.
+/// A replica with a shared queue, on the host `edge-<number>`. It drains no absent member.
 pub(crate) async fn sharing(config: &TestConfig, database: &Postgres, number: usize) -> Bridge {
-    let (url, password) = (database.url(), database.password_file());
-    let login = format!("url: '{url}', password_file: '{}'", password.display());
+    let fields = format!("url: '{}', member_timeout: 1h", database.url());
+    sharing_with(config, database, &fields, number).await
+}
+
+/// The same with these fields of `store.postgres`.
+pub(super) async fn sharing_with(
+    config: &TestConfig,
+    database: &Postgres,
+    fields: &str,
+    number: usize,
+) -> Bridge {
+    let login = format!("password_file: '{}'", database.password_file().display());
     let config = (config.clone())
-        .top(format!("store: {{ postgres: {{ {login} }} }}"))
+        .top(format!("store: {{ postgres: {{ {fields}, {login} }} }}"))
         .plant("session_mode: persistent")
         .plant("client_id_suffix: hostname")
         .plant("assert_stable_client_identity: true")
@@ -501,7 +515,7 @@ async fn a_member_that_leaves_does_not_take_over_the_queue_of_another_one() {
 /// The procedure of the book: a bridge without `store` fetches the share, and `removed` ends the condition.
 #[cfg(feature = "postgres")]
 #[tokio::test]
-#[ignore = "long suite: a member counts as away after a minute"]
+#[ignore = "long suite: a member counts as away after 15 seconds"]
 async fn with_a_shared_queue_the_share_of_a_member_that_cannot_return_is_fetched() {
     const GONE: &str = "bridge-plant-edge-1";
     let (brokers, database) = tokio::join!(Brokers::start(), Postgres::start());
@@ -534,7 +548,7 @@ async fn with_a_shared_queue_the_share_of_a_member_that_cannot_return_is_fetched
 
 #[cfg(feature = "postgres")]
 #[tokio::test]
-#[ignore = "long suite: a member counts as away after a minute"]
+#[ignore = "long suite: a member counts as away after 15 seconds"]
 async fn i32_a_member_that_was_removed_is_a_condition_unless_it_has_left() {
     let (brokers, database) = tokio::join!(Brokers::start(), Postgres::start());
     let staying = sharing(&brokers.config(), &database, 0).await;

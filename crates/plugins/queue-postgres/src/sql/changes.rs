@@ -10,9 +10,10 @@ use uuid::Uuid;
 use super::message::{self, COLUMNS, RefusalColumns};
 use super::{SqlParameter, signed, size_of, table};
 use crate::database::{
-    MovedEntry, NewMessage, QueueOwner, RedrivenDeadLetter, RemovedDeadLetter, RetainedAt,
-    SettledRange, TransactionBatch, block_of,
+    BacklogTransfer, MovedEntry, NewMessage, QueueOwner, RedrivenDeadLetter, RemovedDeadLetter,
+    RetainedAt, SettledRange, TransactionBatch, block_of,
 };
+use crate::note::OwnerNote;
 
 pub(super) async fn put(client: &Client, new: &[NewMessage]) -> Result<(), Error> {
     let Some(first) = new.first() else {
@@ -301,6 +302,74 @@ pub(super) async fn retained(
                 (&topics, Type::TEXT_ARRAY),
                 (&received, Type::TIMESTAMPTZ_ARRAY),
             ],
+        )
+        .await?;
+    Ok(())
+}
+
+/// Creates an owner without a lease. Waits while another replica adopts that owner.
+pub(super) async fn owner_without_lease(client: &Client, owner: &QueueOwner) -> Result<(), Error> {
+    client
+        .query_typed(
+            "INSERT INTO bridge_owner (name, bridge, replica, exclusive, token) \
+             VALUES ($1, $2, $3, false, 0) ON CONFLICT (name) DO UPDATE SET batch = 0",
+            &[
+                (&owner.name, Type::TEXT),
+                (&owner.bridge, Type::TEXT),
+                (&owner.replica, Type::TEXT),
+            ],
+        )
+        .await?;
+    Ok(())
+}
+
+pub(super) async fn transfer(
+    client: &Client,
+    transfer: Option<&BacklogTransfer>,
+) -> Result<(), Error> {
+    let Some(BacklogTransfer {
+        to,
+        binding,
+        entries,
+    }) = transfer
+    else {
+        return Ok(());
+    };
+    owner_without_lease(client, to).await?;
+    for (block, numbers) in super::by_block(entries) {
+        let statement = match block {
+            Some(block) => format!(
+                "INSERT INTO bridge_kept (bridge, binding, owner, replica, place, number, {COLUMNS}) \
+                 SELECT $1, $2, $3, $4, 'queue', number, {COLUMNS} FROM {} WHERE number = ANY ($5)",
+                table(block)
+            ),
+            None => "UPDATE bridge_kept SET owner = $3, replica = $4 \
+                      WHERE bridge = $1 AND binding = $2 AND number = ANY ($5)"
+                .to_owned(),
+        };
+        let parameters: [SqlParameter<'_>; 5] = [
+            (&to.bridge, Type::TEXT),
+            (&binding.to_string(), Type::TEXT),
+            (&to.name, Type::TEXT),
+            (&to.replica, Type::TEXT),
+            (&numbers, Type::INT8_ARRAY),
+        ];
+        client.query_typed(&statement, &parameters).await?;
+    }
+    Ok(())
+}
+
+pub(super) async fn note(
+    client: &Client,
+    owner: &QueueOwner,
+    note: Option<&OwnerNote>,
+) -> Result<(), Error> {
+    let Some(note) = note else { return Ok(()) };
+    let note = serde_json::json!(note).to_string();
+    client
+        .query_typed(
+            "UPDATE bridge_owner SET note = $2::json WHERE name = $1",
+            &[(&owner.name, Type::TEXT), (&note, Type::TEXT)],
         )
         .await?;
     Ok(())

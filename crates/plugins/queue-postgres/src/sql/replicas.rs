@@ -8,7 +8,7 @@ use bridge_postgres::Connection;
 use futures_util::future::try_join;
 use tokio_postgres::types::Type;
 
-use super::{PostgresDatabase, SqlParameter, message, one, signed, unsigned};
+use super::{PostgresDatabase, SqlParameter, changes, message, one, signed, unsigned};
 use crate::database::{QueueOwner, TransactionError};
 
 impl PostgresDatabase {
@@ -63,20 +63,9 @@ impl PostgresDatabase {
     ) -> Result<MoveResult, StoreError> {
         // The semaphore is never closed.
         let _turn = self.redriving.acquire().await;
+        let _permit = self.pool.permit().await;
         let redriven = self.transaction(async |connection: Arc<Connection>| {
-            // An adoption that is in progress ends first.
-            let owner: [SqlParameter<'_>; 3] = [
-                (&to.name, Type::TEXT),
-                (&to.bridge, Type::TEXT),
-                (&to.replica, Type::TEXT),
-            ];
-            connection
-                .query_typed(
-                    "INSERT INTO bridge_owner (name, bridge, replica, exclusive, token) \
-                     VALUES ($1, $2, $3, false, 0) ON CONFLICT (name) DO UPDATE SET batch = 0",
-                    &owner,
-                )
-                .await?;
+            changes::owner_without_lease(&connection, to).await?;
             let (binding, letter) = (binding.to_string(), signed(letter.get()));
             let id = message::uuid(id);
             let rows = connection

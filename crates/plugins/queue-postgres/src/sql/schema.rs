@@ -11,6 +11,10 @@ use super::{BEGIN, one, progress};
 const LOCK_SCHEMA: &str = "SELECT pg_advisory_xact_lock(x'7175657565'::bigint)";
 const SCHEMA: &str = include_str!("schema.sql");
 const TRAIL_SCHEMA: &str = include_str!("trail.sql");
+/// Returns a row if an earlier release has made `bridge_owner`. Only then is the table locked.
+const LACKS_NOTE: &str = "SELECT FROM pg_attribute WHERE attrelid = to_regclass('bridge_owner') \
+                          HAVING NOT bool_or(attname = 'note')";
+const ADD_NOTE: &str = "ALTER TABLE bridge_owner ADD COLUMN note json";
 /// The version of the tables and of their content. Version 1 has the same tables, but its programs
 /// cannot read the present state of steps, trail and archive.
 const VERSION: i32 = 2;
@@ -65,7 +69,7 @@ pub(super) async fn prepare_for_owner(client: &Connection) -> Result<(), Connect
     create(client, true).await
 }
 
-/// Only an owner raises the version and makes `bridge_progress`: a reader needs neither, and may lack
+/// Only an owner raises the version and adds what older tables lack: a reader needs neither, and may lack
 /// the right.
 async fn create(client: &Connection, for_owner: bool) -> Result<(), ConnectError> {
     let made = async {
@@ -80,6 +84,10 @@ async fn create(client: &Connection, for_owner: bool) -> Result<(), ConnectError
         }
         if is_known(version) && for_owner && !client.has_table("bridge_progress").await? {
             client.batch_execute(progress::CREATE_TABLE).await?;
+        }
+        if is_known(version) && for_owner && !client.query_typed(LACKS_NOTE, &[]).await?.is_empty()
+        {
+            client.batch_execute(ADD_NOTE).await?;
         }
         if is_known(version) && for_owner && version != Some(VERSION) {
             let raise = format!("UPDATE bridge_schema SET version = {VERSION}");

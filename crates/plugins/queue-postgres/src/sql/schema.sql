@@ -10,7 +10,8 @@ CREATE TABLE bridge_owner (
     replica   text    NOT NULL,          -- `bridge.instance_id`
     exclusive boolean NOT NULL,          -- whether these are the queues of the exclusive sessions
     token     bigint  NOT NULL,          -- the term that has opened the queues last
-    batch     bigint  NOT NULL DEFAULT 0 -- the number of the latest transaction
+    batch     bigint  NOT NULL DEFAULT 0, -- the number of the latest transaction
+    note      json                       -- whose messages wait here, and which bindings deliver
 );
 
 -- What running replicas show to one another. It is written every few seconds, and not worth a log.

@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime};
 use std::{fmt, io};
 
 use bridge_core::Timestamp;
-use bridge_postgres::{Connection, PostgresSettings, cause};
+use bridge_postgres::{Connection, PostgresSettings, QueryPool, cause};
 use bridge_trail::{
     BlockReplacement, ReplicaProgress, SegmentSummary, TrailCatalog, TrailSegment, TrailStorage,
 };
@@ -49,7 +49,7 @@ const UNLISTED_SEGMENTS: &str = "ARRAY(WITH RECURSIVE found (segment) AS ( \
 
 /// The trail of one bridge in the database of its shared queue.
 ///
-/// It has its own thread and its own connections. So it never delays a message, and its blocking
+/// It has its own thread and its own connection. So it never delays a message, and its blocking
 /// methods do not depend on a runtime that may be waiting for them.
 pub struct PostgresTrail {
     database: PostgresDatabase,
@@ -74,7 +74,10 @@ impl PostgresTrail {
         let mut runtime = Builder::new_multi_thread();
         let runtime = runtime.worker_threads(1).thread_name("trail-database");
         Ok(Self {
-            database: PostgresDatabase::new(settings),
+            database: PostgresDatabase {
+                pool: QueryPool::new(1),
+                ..PostgresDatabase::new(settings)
+            },
             bridge: bridge.to_owned(),
             chain: String::new(),
             replica: String::new(),

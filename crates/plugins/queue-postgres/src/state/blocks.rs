@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use bridge_core::{BindingKey, Placement};
+use bridge_core::{BindingKey, Placement, Quantity, StoreError};
 
 use super::slot::{BindingState, EntryMetadata};
 use super::{
@@ -127,41 +127,48 @@ impl QueueState {
     /// Adds entries of a block.
     pub(crate) fn load(&mut self, entries: &[(&BindingKey, &BlockIndexEntry)]) {
         for (binding, message) in entries {
-            let slot = self.slots.entry((*binding).clone()).or_default();
             let row = EntryMetadata {
                 received: message.received,
                 size: message.size,
                 kept: false,
             };
-            self.indexed_entries += slot.queue.insert(message.number, row);
-            slot.carried_over += 1;
+            self.load_entry((*binding).clone(), message.number, row, false);
         }
     }
 
     /// Adds kept messages.
-    pub(crate) fn load_kept(&mut self, kept: Vec<KeptEntry>) {
+    pub(crate) fn load_kept(&mut self, kept: &[KeptEntry]) {
         for entry in kept {
-            let slot = self.slots.entry(entry.binding).or_default();
             let row = EntryMetadata {
                 received: entry.received,
                 size: entry.size,
                 kept: true,
             };
-            let entries = if entry.deferred {
-                &mut slot.deferred
-            } else {
-                &mut slot.queue
-            };
-            self.indexed_entries += entries.insert(entry.number, row);
-            slot.carried_over += 1;
+            self.load_entry(entry.binding.clone(), entry.number, row, entry.deferred);
+        }
+    }
+
+    fn load_entry(&mut self, binding: BindingKey, number: u64, row: EntryMetadata, deferred: bool) {
+        let slot = self.slots.entry(binding).or_default();
+        let entries = if deferred {
+            &mut slot.deferred
+        } else {
+            &mut slot.queue
+        };
+        self.indexed_entries += entries.insert(number, row);
+        slot.carried_over += 1;
+        if self.group.loads_adopted {
+            slot.incoming += Quantity::one(row.size.into());
+            self.group.adopted_entries += 1;
         }
     }
 
     /// Empties the index, because the database no longer has these queues for this owner. Waiting
     /// requests and the known retained messages stay.
     pub(crate) fn forget_queues(&mut self) {
+        self.cancel_transfer(&StoreError::Closed);
         self.lost_blocks.clear();
-        self.indexed_entries = 0;
+        (self.indexed_entries, self.highest_adopted) = (0, 0);
         for slot in self.slots.values_mut() {
             for view in [&mut slot.queue, &mut slot.deferred] {
                 let rows = std::mem::take(view).rows;
@@ -213,6 +220,8 @@ impl QueueState {
                 let change = signed(total.own.entries) - signed(slot.dead.own.entries);
                 slot.carried_over += change;
                 slot.dead = total;
+                let made_here = total.own.saturating_sub(total.adopted);
+                slot.adopted_dead_letters = slot.adopted_dead_letters.min(made_here);
             }
         }
     }

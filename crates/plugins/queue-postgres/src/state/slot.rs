@@ -5,6 +5,7 @@ use std::collections::{HashMap, VecDeque};
 use bridge_core::{BindingKey, Placement, Quantity, Seq, SeqMap, StoreUsage, Timestamp, Topic};
 
 use crate::database::{DeadLetterTotals, SettledRange, block_of};
+use crate::note::MemberShares;
 
 /// An entry of the queue or a deferred message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -70,6 +71,14 @@ pub(super) struct BindingState {
     /// Settled entries that are not written yet: in blocks, and kept ones.
     pub(super) settled: Vec<u64>,
     pub(super) settled_kept: Vec<u64>,
+    /// How many of the waiting messages other members have received.
+    pub(super) shares: MemberShares,
+    /// How many of them have become dead letters here.
+    pub(super) adopted_dead_letters: Quantity,
+    /// The entries that a running adoption has loaded so far.
+    pub(super) incoming: Quantity,
+    /// The entries of a transfer that is not durable yet. They are in neither view.
+    pub(super) outgoing: Quantity,
 }
 
 impl BindingState {
@@ -85,7 +94,7 @@ impl BindingState {
     }
 
     pub(super) fn dead_letters(&mut self, size: u64, come: bool) {
-        let DeadLetterTotals { own, all } = &mut self.dead;
+        let DeadLetterTotals { own, all, .. } = &mut self.dead;
         if come {
             (own.entries, own.bytes, *all) = (own.entries + 1, own.bytes + size, *all + 1);
         } else {
@@ -96,17 +105,42 @@ impl BindingState {
         self.dead_changes += 1;
     }
 
+    /// The durable messages that are still to be sent.
+    pub(super) fn waiting(&self) -> Quantity {
+        let mut waiting = self.outgoing;
+        waiting += self.queue.quantity();
+        waiting += self.deferred.quantity();
+        waiting
+    }
+
+    /// Lowers the shares of the other members to what still waits. Returns by how much.
+    pub(super) fn limit_shares(&mut self) -> Quantity {
+        self.shares.limit_to(self.waiting())
+    }
+
+    /// The part of [`Self::waiting`] that other members have received.
+    pub(super) fn adopted(&self) -> Quantity {
+        let mut adopted = self.shares.total();
+        adopted += self.incoming;
+        // The shares outlast an index that is loaded again.
+        adopted.min(self.waiting())
+    }
+
     pub(super) fn usage(&self) -> StoreUsage {
         let head = self.queue.rows.first().map(|(_, row)| row.received);
         let mut usage = StoreUsage {
             queue: self.queue.quantity(),
             deferred: self.deferred.quantity(),
             dead_letters: self.dead.own,
+            adopted: self.adopted(),
+            adopted_dead_letters: self.dead.adopted,
             oldest: head.or_else(|| self.received.front().copied()),
             first: self.queue.rows.first().map(|(number, _)| Seq::new(number)),
             room: None,
         };
         let [queue, deferred, dead] = self.pending_puts;
+        usage.adopted_dead_letters += self.adopted_dead_letters;
+        usage.queue += self.outgoing;
         usage.queue += queue;
         usage.deferred += deferred;
         usage.dead_letters += dead;

@@ -121,7 +121,11 @@ fn i13_a_dead_letter_is_counted_once_if_the_database_counts_it_before_its_commit
         panic!("the put is written");
     };
     let own = state.usage(&binding).dead_letters;
-    let total = crate::database::DeadLetterTotals { own, all: 1 };
+    let total = crate::database::DeadLetterTotals {
+        own,
+        all: 1,
+        ..Default::default()
+    };
     state.set_dead_letter_totals(vec![(binding.clone(), total)], &state.dead_changes());
     state.complete_batch(draft, &CommitResult::default());
     assert_eq!(state.usage(&binding).dead_letters.entries, 1);

@@ -123,6 +123,7 @@ impl BatchWriter {
                             "sending the waiting messages of an earlier run or of another replica"
                         );
                     }
+                    self.shared.state().limit_all_shares();
                     self.shared.count().await;
                     self.shared.epoch.send_modify(|epoch| *epoch += 1);
                     self.shared.is_known_for(Some(token));
@@ -278,7 +279,8 @@ impl BatchWriter {
             Err(refused) => {
                 let refused = refused.plain();
                 let failure = self.error_of(&refused);
-                let only_compacts = draft.only_compacts;
+                let (only_compacts, transfers) =
+                    (draft.only_compacts, draft.batch.transfer.is_some());
                 self.shared.state().fail(draft, &failure);
                 if only_compacts && matches!(refused, TransactionError::Failed(_)) {
                     warn!(
@@ -289,7 +291,11 @@ impl BatchWriter {
                     );
                     return Ok(());
                 }
-                self.refused(refused)
+                match refused {
+                    // Its caller reports this. One damaged message is no outage of the database.
+                    TransactionError::Failed(_) if transfers => Ok(()),
+                    refused => self.refused(refused),
+                }
             }
         }
     }

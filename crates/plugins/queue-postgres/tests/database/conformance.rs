@@ -5,14 +5,15 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, Clock, DeadLetterInfo, DeliveryStore as _, Message, MessageId, MessageStage, Move,
-    MoveResult, Name, Permission, Placement, PutTarget, Reason, RetainedTimes, Seq, Store,
-    StoreResources, StoredMessage, SystemClock, Timestamp, Topic,
+    BindingKey, Clock, DeadLetterInfo, DeferInfo, DeliveryStore as _, Message, MessageId,
+    MessageStage, Move, MoveResult, Name, Permission, Placement, PutTarget, Quantity, ReadLimit,
+    Reason, RetainedTimes, Seq, Store, StoreError, StoreResources, StoredMessage, SystemClock,
+    Timestamp, Topic, View,
 };
 use bridge_postgres::{DatabasePassword, PostgresSettings};
 use bridge_queue_postgres::{PostgresDatabase, QueueOwner, SharedStore};
 use bridge_testkit::store_conformance::StoreUnderTest;
-use bridge_testkit::{Postgres, ScriptedPermit};
+use bridge_testkit::{Postgres, ScriptedPermit, wait_until};
 use futures_executor::block_on;
 use tokio::runtime::Runtime;
 
@@ -44,6 +45,61 @@ impl<'a> UnderTest<'a> {
         test
     }
 
+    /// A process of the member `name` of one bridge.
+    fn member(server: &'a Postgres, runtime: &'a Runtime, name: &str) -> Self {
+        let mut test = Self::new(server, runtime);
+        (test.owner.bridge, test.owner.replica) = ("group".to_owned(), name.to_owned());
+        test.open();
+        test.shared().announced(test.shared().epoch());
+        test
+    }
+
+    fn shared(&self) -> &SharedStore {
+        self.store.as_ref().unwrap()
+    }
+
+    /// Adopts the queues of `other`, which has crashed.
+    fn adopt(&self, other: Self) {
+        block_on(other.store().flush()).unwrap();
+        let name = other.owner.name.clone();
+        drop(other);
+        self.runtime.block_on(self.shared().adopt(&name)).unwrap();
+    }
+
+    /// Queues `count` messages.
+    fn fill(&self, count: usize) -> Vec<Seq> {
+        let put = |_| {
+            self.put(
+                &binding(),
+                &Topic::parse("t").unwrap(),
+                Timestamp::default(),
+            )
+        };
+        (0..count).map(put).collect()
+    }
+
+    /// How many messages wait, and how many of them are from other members.
+    fn counts(&self) -> (u64, u64) {
+        let usage = self.store().usage(&binding());
+        (usage.waiting(), usage.adopted.entries)
+    }
+
+    /// Transfers `entries` of its own messages to the owner `to`.
+    fn transfer(&self, to: &Self, entries: usize) -> Result<Quantity, StoreError> {
+        let others = self.runtime.block_on(self.shared().others()).unwrap();
+        let to = others.iter().find(|it| it.name == to.owner.name).unwrap();
+        let limit = ReadLimit { entries, ..ALL };
+        block_on(
+            self.shared()
+                .transfer(&binding(), to, &self.owner.replica, limit),
+        )
+    }
+
+    fn read(&self, view: View) -> Vec<Seq> {
+        let page = block_on(self.store().read(&binding(), view, None, ALL)).unwrap();
+        page.iter().map(|entry| entry.seq).collect()
+    }
+
     fn open(&mut self) {
         self.owner.token += 1;
         let permit = Arc::new(ScriptedPermit::default());
@@ -72,6 +128,15 @@ impl<'a> UnderTest<'a> {
     fn sql(&self, statement: &str) -> String {
         self.runtime.block_on(self.server.sql(statement))
     }
+}
+
+const ALL: ReadLimit = ReadLimit {
+    entries: 100,
+    bytes: 1 << 20,
+};
+
+fn binding() -> BindingKey {
+    "route/a".parse().unwrap()
 }
 
 fn stored(topic: &Topic, received: Timestamp) -> StoredMessage {
@@ -294,6 +359,128 @@ fn i08_a_replica_that_adopts_a_queue_knows_which_retained_messages_are_old() {
     assert_eq!(store.indexed_entries(), 1);
     assert!(store.has_newer(&binding, &topic, &stored(&topic, old)));
     assert!(!store.has_newer(&binding, &topic, &stored(&topic, new)));
+}
+
+#[test]
+fn i41_adopted_messages_stay_those_of_their_member_through_further_adoptions() {
+    let runtime = Runtime::new().unwrap();
+    let server = runtime.block_on(Postgres::start());
+    let [a, b, a_again] = ["a", "b", "a"].map(|name| UnderTest::member(&server, &runtime, name));
+    let seqs = a.fill(3);
+    b.fill(2);
+    b.adopt(a);
+    assert_eq!((b.counts(), b.shared().indexed_entries()), ((5, 3), 2));
+    a_again.adopt(b);
+    assert_eq!(a_again.counts(), (5, 2));
+    a_again.store().settle(&binding(), &seqs);
+    assert_eq!(
+        a_again.counts(),
+        (2, 2),
+        "its own messages count as sent first"
+    );
+}
+
+#[test]
+fn i41_the_dead_letters_of_a_member_that_is_gone_count_against_no_other_member() {
+    let runtime = Runtime::new().unwrap();
+    let server = runtime.block_on(Postgres::start());
+    let [a, b] = ["a", "b"].map(|name| UnderTest::member(&server, &runtime, name));
+    let (binding, at) = (binding(), Timestamp::default());
+    let give_up = |test: &UnderTest<'_>, seq| {
+        let info = DeadLetterInfo {
+            reason: Reason::Expired,
+            reason_string: None,
+            first_refusal: at,
+            last_refusal: at,
+            attempts: 0,
+        };
+        let binding = binding.clone();
+        block_on(test.store().apply(Move::DeadLetter { binding, seq, info })).unwrap();
+    };
+    let counts = |test: &UnderTest<'_>| {
+        let usage = test.store().usage(&binding);
+        (usage.dead_letters.entries, usage.own_dead_letters().entries)
+    };
+    let seqs = a.fill(2);
+    give_up(&a, seqs[0]);
+    b.adopt(a);
+    give_up(&b, seqs[1]);
+    runtime.block_on(wait_until(
+        "both are counted",
+        Duration::from_secs(60),
+        || counts(&b) == (2, 0),
+    ));
+    assert_eq!(counts(&UnderTest::member(&server, &runtime, "a")), (1, 1));
+}
+
+#[test]
+fn i09_a_transfer_moves_each_message_once_and_a_failed_one_moves_none() {
+    let runtime = Runtime::new().unwrap();
+    let server = runtime.block_on(Postgres::start());
+    let [b, mut a] = ["b", "a"].map(|name| UnderTest::member(&server, &runtime, name));
+    let (own, seqs) = (b.fill(1), a.fill(5));
+    let info = DeferInfo {
+        reason: Reason::SuspectedRefusal,
+        first_refusal: Timestamp::default(),
+        last_refusal: Timestamp::default(),
+        attempts: 1,
+        overtaken: false,
+    };
+    let (binding, seq) = (binding(), seqs[3]);
+    block_on(a.store().apply(Move::Defer { binding, seq, info })).unwrap();
+
+    a.sql("ALTER TABLE bridge_kept ADD CONSTRAINT refuses CHECK (place <> 'queue')");
+    a.transfer(&b, 3).unwrap_err();
+    assert_eq!(
+        (a.read(View::Queue).len(), a.read(View::Deferred)),
+        (4, vec![seq])
+    );
+    a.sql("ALTER TABLE bridge_kept DROP CONSTRAINT refuses");
+    assert_eq!(a.transfer(&b, 3).unwrap().entries, 3);
+    assert_eq!(a.sql("SELECT count(*) FROM bridge_waiting"), "6");
+    a.reopen();
+    assert_eq!(a.read(View::Queue), [seqs[2], seqs[4]]);
+
+    let others = runtime.block_on(b.shared().others()).unwrap();
+    let transfer = others.iter().find(|it| it.as_transfer().is_some()).unwrap();
+    let adopted = runtime
+        .block_on(b.shared().adopt_transfer(transfer))
+        .unwrap();
+    assert_eq!(adopted.into_values().collect::<Vec<_>>(), [true]);
+    assert_eq!(b.counts(), (4, 3));
+    let later = b.fill(1);
+    assert_eq!(b.read(View::Queue), [own[0], seqs[0], seqs[1], later[0]]);
+    assert_eq!(b.read(View::Deferred), [seq]);
+}
+
+#[test]
+fn i41_many_kept_messages_are_adopted_in_several_transactions_and_a_failure_loses_none() {
+    let runtime = Runtime::new().unwrap();
+    let server = runtime.block_on(Postgres::start());
+    let [a, b] = ["a", "b"].map(|name| UnderTest::member(&server, &runtime, name));
+    a.fill(1);
+    a.sql(&format!(
+        "INSERT INTO bridge_kept (bridge, binding, number, place, owner, replica, id, session, \
+                                  received, topic, payload, qos, retain, size) \
+         SELECT 'group', 'route/a', number, 'queue', '{}', 'a', gen_random_uuid(), 's', \
+                now(), 't', '', 1, false, 1 FROM generate_series(1, 25000) AS number; \
+         ALTER TABLE bridge_kept ADD CONSTRAINT refuses CHECK (number < 25000 OR owner <> '{}')",
+        a.owner.name, b.owner.name
+    ));
+    runtime
+        .block_on(b.shared().adopt(&a.owner.name))
+        .unwrap_err();
+    assert_eq!(b.counts(), (20_000, 20_000));
+    block_on(a.store().flush()).unwrap_err();
+
+    b.sql("ALTER TABLE bridge_kept DROP CONSTRAINT refuses");
+    runtime.block_on(b.shared().adopt(&a.owner.name)).unwrap();
+    assert_eq!(b.counts(), (25_001, 25_001));
+    assert_eq!(b.sql("SELECT DISTINCT replica FROM bridge_waiting"), "b");
+    assert_eq!(
+        b.sql("SELECT count(DISTINCT xmin::text) FROM bridge_kept"),
+        "3"
+    );
 }
 
 #[test]

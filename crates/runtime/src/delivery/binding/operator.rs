@@ -14,7 +14,7 @@ use bridge_trail::DropPolicy;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::{RunningBinding, in_one_order, put};
-use crate::delivery::lane::WatchReceiver;
+use crate::delivery::lane::{DeliveryProgress, WatchReceiver};
 use crate::settlement::{self, SettlementToken, Urgency};
 
 /// Why a binding does not take a message from an operator.
@@ -161,6 +161,11 @@ impl RunningBinding {
     /// Whether the binding is sending, so that its queue gets shorter without an operator's action.
     pub fn is_sending(&self) -> bool {
         self.lock().phase().sends()
+    }
+
+    /// Whether the binding reaches its destination.
+    pub fn progress(&self) -> DeliveryProgress {
+        self.lane().progress()
     }
 
     /// Watches a message that is about to be stored, to learn what becomes of it.

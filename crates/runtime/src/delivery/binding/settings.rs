@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use bridge_core::Sink;
 use parking_lot::MutexGuard;
+use tokio::sync::oneshot;
 use tracing::info;
 
 use super::{RunningBinding, SinkSlots};
@@ -34,7 +35,7 @@ impl RunningBinding {
     /// Marks the binding as ended: its worker is gone.
     pub(crate) fn end(&self) {
         let mut outlets = self.outlets();
-        (outlets.now, outlets.next) = (None, None);
+        (outlets.now, outlets.next, outlets.restart_work) = (None, None, None);
         self.ended.cancel();
     }
 
@@ -86,6 +87,34 @@ impl RunningBinding {
         self.wake.notify_one();
     }
 
+    /// Lets the binding find the messages that another replica has added to its queue. Only deferred
+    /// messages need a restart of the lane.
+    pub fn find_adopted(&self, has_deferred: bool) {
+        if has_deferred {
+            return self.read_again();
+        }
+        self.lane().rewind(&self.usage());
+        self.wake.notify_one();
+    }
+
+    /// Restarts the lane, and calls `work` at the moment when the lane uses no entry of the store. So
+    /// `work` may remove entries from the store. Returns `None` if the restart has no such moment.
+    /// If the future is dropped before that moment, `work` is not called.
+    pub async fn at_restart<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Option<T> {
+        let (sender, result) = oneshot::channel();
+        self.outlets().restart_work = Some(Box::new(|| {
+            if !sender.is_closed() {
+                // The caller may stop waiting just now.
+                let _ = sender.send(work());
+            }
+        }));
+        self.read_again();
+        result.await.ok()
+    }
+
     /// The binding was removed from the configuration, so nothing more arrives. It stores its
     /// messages, and ends.
     pub(crate) fn remove(&self) {
@@ -119,6 +148,11 @@ impl RunningBinding {
                 config
                     .metrics
                     .add_carried_over(in_memory.unwrap_or_default());
+            }
+            if let Some(work) = outlets.restart_work.take()
+                && !lane.uses_stored_entries()
+            {
+                work();
             }
             outlets.now = Some(sink);
             return true;

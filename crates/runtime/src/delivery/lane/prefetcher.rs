@@ -236,6 +236,14 @@ impl Prefetcher {
         }
     }
 
+    /// Reads the queue again from its beginning.
+    pub(super) const fn rewind(&mut self) {
+        (self.queue.read_to, self.queue.unread) = (None, Unread::All);
+        if let Some(running) = &mut self.running {
+            (running.grown, running.rewound) = (true, true);
+        }
+    }
+
     /// An entry has left the queue or the deferred messages.
     pub(super) fn removed(&mut self, seq: Seq) {
         if let Some(running) = &mut self.running {
@@ -250,6 +258,10 @@ impl Prefetcher {
     /// `removed`. With `None`, stops.
     pub(super) fn set_operator_read(&mut self, removed: Option<BTreeSet<Seq>>) {
         self.operator_read = removed;
+    }
+
+    pub(super) const fn has_operator_read(&self) -> bool {
+        self.operator_read.is_some()
     }
 
     /// Whether an entry that the read of an operator has returned is certainly still there.

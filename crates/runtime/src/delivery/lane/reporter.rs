@@ -77,6 +77,8 @@ pub(crate) struct LaneActivity {
     pub(crate) last_received: Option<Timestamp>,
     /// How many messages were delivered, deferred or given up.
     pub(crate) verdicts: u64,
+    /// When the latest message was delivered, on the monotonic clock.
+    pub(crate) last_delivered: Option<Duration>,
     /// How many messages the destination has acknowledged.
     pub(crate) acknowledged: u64,
     /// The shortest time from an offer to its acknowledgement on the present connection.
@@ -228,6 +230,7 @@ impl Reporter {
         time: &AgeTracker,
     ) {
         self.activity.verdicts += 1;
+        self.activity.last_delivered = Some(time.now().monotonic);
         self.activity.refusals = None;
         if let Some(offer) = entry.offer().filter(|_| outcome != MessageOutcome::Sent) {
             let latency = time.now().monotonic.saturating_sub(offer.at);

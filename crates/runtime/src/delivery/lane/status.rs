@@ -62,6 +62,30 @@ pub(crate) struct LaneStatus {
     pub(crate) store_failure: Option<StoreError>,
 }
 
+/// Whether a binding reaches its destination, at one moment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct DeliveryProgress {
+    /// When the binding has last delivered a message, on the monotonic clock.
+    pub last_delivered: Option<Duration>,
+    /// Whether messages are in flight.
+    pub awaits_answers: bool,
+    /// The state of the way to the destination.
+    pub path: DeliveryPath,
+}
+
+/// The state of the way from a binding to its destination.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DeliveryPath {
+    /// The binding sends, and waits for no answer.
+    Open,
+    /// The destination is connected. It has not answered a message yet, or it takes none.
+    Unresponsive,
+    /// There is no connection.
+    Down,
+    /// The binding is paused, or one message holds it up. Another replica would do no better.
+    Halted,
+}
+
 impl LaneStatus {
     /// Whether the first message of the queue could not be published (I12).
     pub(crate) const fn is_blocked(&self, usage: &StoreUsage) -> bool {
@@ -105,6 +129,30 @@ impl Lane {
             LanePhase::Recalling
         } else {
             halted
+        }
+    }
+
+    pub(crate) fn progress(&self) -> DeliveryProgress {
+        let phase = self.phase();
+        let linger = self.config.spec.envelope.linger();
+        let (last_delivered, oldest) = (
+            self.reporter.activity().last_delivered,
+            self.entries.oldest_offer(),
+        );
+        // If a later message was delivered, only this one has no answer.
+        let is_unanswered =
+            oldest.is_some_and(|at| at + linger < self.now() && last_delivered < Some(at));
+        let takes_none = is_unanswered || phase == LanePhase::Overloaded || self.hold().is_some();
+        DeliveryProgress {
+            last_delivered,
+            awaits_answers: oldest.is_some(),
+            path: match phase {
+                LanePhase::Paused => DeliveryPath::Halted,
+                LanePhase::LinkDown => DeliveryPath::Down,
+                _ if takes_none => DeliveryPath::Unresponsive,
+                _ if phase.sends() => DeliveryPath::Open,
+                _ => DeliveryPath::Halted,
+            },
         }
     }
 

@@ -516,10 +516,12 @@ impl Lane {
         let (size, wall) = (entry.size(), self.time.now().wall);
         let bounds = &self.config.spec.deferral;
         let has_room = || {
-            bounds.have_room(&self.deferrals.quantity(), size)
-                && self
-                    .keys
-                    .can_defer(entry.key(), &self.scheduler, &self.deferrals)
+            bounds.have_room(
+                &self.deferrals.quantity().saturating_sub(self.adopted),
+                size,
+            ) && self
+                .keys
+                .can_defer(entry.key(), &self.scheduler, &self.deferrals)
         };
         if before.is_none() && !has_room() {
             self.config.metrics.deferred_overflow.inc();

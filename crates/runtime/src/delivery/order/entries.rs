@@ -274,7 +274,7 @@ impl LaneEntries {
     /// The retained message of the same key, in flight, whose answer `entry` has to wait for. There
     /// are three cases. If the other message is newer, `entry` must not replace it at the broker.
     /// If it is older and has QoS 2, the broker may retain it only at the end of the exchange, so
-    /// it could replace `entry`. If `entry` was redriven, any other message may be the newer one.
+    /// it could replace `entry`. If `entry` was redriven or adopted, an earlier entry may be the newer one.
     pub(crate) fn competing_value(
         &self,
         entry: &LaneEntry,
@@ -287,12 +287,14 @@ impl LaneEntries {
             .newer_retained(entry)
             .find_map(|(handle, newer)| newer.offer().map(|_| handle));
         let is_redriven = entry.message.cause.is_some();
-        if newer.is_some() || (message.qos == QoS::ExactlyOnce && !is_redriven) {
+        if newer.is_some() {
             return newer;
         }
         let mut older = self.older_retained(entry).rev();
-        let (handle, offer) = older.find_map(|(handle, older)| Some((handle, older.offer()?)))?;
-        (offer.exactly_once || is_redriven).then_some(handle)
+        let (handle, older, offer) =
+            older.find_map(|(handle, older)| Some((handle, older, older.offer()?)))?;
+        let is_late = is_redriven || entry.message.received < older.message.received;
+        (is_late || (offer.exactly_once && message.qos != QoS::ExactlyOnce)).then_some(handle)
     }
 
     /// Whether an older retained message with the key of `entry` could be sent again after a crash,

@@ -20,7 +20,7 @@ impl StoreBounds<'_> {
     /// Whether the queue has room for a message, behind the messages `before`.
     pub(crate) fn fit_queue(&self, mut before: Quantity, size: u64) -> bool {
         before += self.queued_first;
-        let mut length = self.usage.queue;
+        let mut length = self.usage.own_queue();
         length += before;
         before += Quantity::one(size);
         self.queue.have_room(&length, size) && self.usage.queue_takes(before)
@@ -28,7 +28,7 @@ impl StoreBounds<'_> {
 
     /// Whether the queue is at most half full after a message of `size` bytes is added.
     pub(crate) fn leave_half(&self, size: u64) -> bool {
-        let mut length = self.usage.queue;
+        let mut length = self.usage.own_queue();
         length += self.queued_first;
         self.queue.leave_room(&length, size)
     }
@@ -36,7 +36,7 @@ impl StoreBounds<'_> {
     /// Whether there is room for a dead letter, behind the dead letters `before`.
     pub(crate) fn fit_dead_letters(&self, mut before: Quantity, size: u64) -> bool {
         before += self.given_up_first;
-        let mut kept = self.usage.dead_letters;
+        let mut kept = self.usage.own_dead_letters();
         kept += before;
         before += Quantity::one(size);
         self.dead_letters.have_room(&kept, size) && self.usage.dead_letters_take(before)
@@ -45,8 +45,7 @@ impl StoreBounds<'_> {
     /// The room after a message has left the queue.
     pub(crate) fn without(mut self, size: u64) -> Self {
         let usage = &mut self.usage;
-        usage.queue.entries = usage.queue.entries.saturating_sub(1);
-        usage.queue.bytes = usage.queue.bytes.saturating_sub(size);
+        usage.queue = usage.queue.saturating_sub(Quantity::one(size));
         if let Some(room) = &mut usage.room {
             let freed = Quantity::one(size).on_disk().bytes;
             room.queue.entries = room.queue.entries.saturating_add(1);
@@ -99,6 +98,16 @@ mod tests {
             assert!(!fits(&bounds(4, 3), messages(3), 1));
         }
         assert!(bounds(2, 2).leave_half(1) && !bounds(2, 3).leave_half(1));
+    }
+
+    #[test]
+    fn i41_adopted_messages_do_not_count_against_the_bounds() {
+        for fits in [StoreBounds::fit_queue, StoreBounds::fit_dead_letters] {
+            let mut bounds = bounds(109, 0);
+            bounds.usage.adopted = messages(100);
+            assert!(fits(&bounds, NONE, 1));
+            assert!(!fits(&bounds, messages(1), 1));
+        }
     }
 
     #[test]

@@ -166,7 +166,7 @@ condition_types! {
         "add a session with this client id, and put the name of that session into `from.moved_from` of the routes (some messages may come twice); to give its messages up, or if the broker uses the login as the client id, only add the client id to `removed`; in a `$share` group, it then still gets its share of the new messages until its session expires";
     /// A broker keeps messages for a replica that has not run for some time.
     MemberAway "member_away", Warning, "BridgeMemberAway",
-        "start this replica again, and run `mqtt-bridge leave` there if you want to remove it; if the broker no longer has its session, add the client id to `removed`";
+        "in a `$share` group, another replica receives these messages after `member_timeout`, when its queues have room: look for `member_drain` in the logs; otherwise start this replica again, and run `mqtt-bridge leave` there if you want to remove it; if the broker no longer has its session, add the client id to `removed`";
     /// The configuration file is not the one in use.
     ReloadRejected "reload_rejected", Warning, "BridgeConfigurationNotApplied",
         "`mqtt-bridge plan` shows what to correct, to declare or to confirm, and whether the change needs a restart";

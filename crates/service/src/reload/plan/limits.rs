@@ -48,7 +48,7 @@ pub(super) async fn count_dropped(
     spec: &BindingSpec,
     usage: &StoreUsage,
 ) -> Option<u64> {
-    let (mut dropped, mut queue) = (0, usage.queue.on_disk());
+    let (mut dropped, mut queue) = (0, usage.own_queue().on_disk());
     let counting = async {
         for key in parts.iter().filter(|_| usage.waiting() > 0) {
             for view in [View::Deferred, View::Queue] {

@@ -47,7 +47,9 @@ pub(super) async fn open(
         None
     });
     let (settings, clock) = (&queue.database, context.clock);
-    let others = PostgresLease::new(settings.clone(), clock.clone());
+    let queues = Arc::new(PostgresDatabase::new(settings.clone()));
+    let others = PostgresLease::new(settings.clone(), clock.clone()).in_pool(queues.pool());
+    let state = PostgresState::of_bridge(settings.clone(), &context.config.bridge_id);
     let bridge = context.config.bridge_id.as_str();
     let trail = context
         .config
@@ -59,13 +61,9 @@ pub(super) async fn open(
         .archive
         .map(|_| PostgresTrail::archive(settings.clone(), bridge));
     let archive = archive.transpose()?;
-    let queues = Arc::new(PostgresDatabase::new(settings.clone()));
     let database = SharedDatabase {
         queues: queues.clone(),
-        state: Arc::new(PostgresState::of_bridge(
-            settings.clone(),
-            &context.config.bridge_id,
-        )),
+        state: Arc::new(state.in_pool(queues.pool())),
         own_lease: &|beside| {
             Arc::new(PostgresLease::new_lease(
                 settings.clone(),
@@ -73,7 +71,7 @@ pub(super) async fn open(
                 beside,
             ))
         },
-        other_lease: Box::new(move || Arc::new(others.with_same_connection())),
+        other_lease: Box::new(move || Arc::new(others.with_same_pool())),
     };
     let replica = Replica::new(context, queue, database)?;
     let trail = trail.map(|trail| {

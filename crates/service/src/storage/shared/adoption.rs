@@ -1,6 +1,6 @@
 //! Takes over the queues of other replicas.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -94,6 +94,7 @@ impl Adopter {
         let unanswered = || StoreError::Unanswered { after };
         let others = timeout(after, self.own.others()).await;
         let others = others.unwrap_or_else(|_| Err(unanswered()))?;
+        let others: BTreeMap<_, _> = others.into_iter().map(|it| (it.name, it.replica)).collect();
         if !self.own.is_open() {
             let since = self.unreachable.entry(self.own.name());
             let lasts = since.or_insert_with(Instant::now).elapsed() >= MAX_SILENCE;
@@ -102,10 +103,10 @@ impl Adopter {
                 .because("the database answers, but this replica does not have its lease yet");
             return Ok(Vec::from_iter(lasts.then_some(symptom)));
         }
-        self.leases.retain(|name, _| others.contains(name));
-        self.unreachable.retain(|name, _| others.contains(name));
+        self.leases.retain(|name, _| others.contains_key(name));
+        self.unreachable.retain(|name, _| others.contains_key(name));
         let mut symptoms = Vec::new();
-        for name in others {
+        for (name, replica) in others {
             // The replicas that stay also take the redriven messages.
             if self.is_leaving.load(Ordering::Relaxed) {
                 break;
@@ -115,7 +116,10 @@ impl Adopter {
             } else if self.is_of_the_pair(&name) {
                 None
             } else {
-                self.look_at(name).await.ok_or_else(unanswered)?.err()
+                self.look_at(name, &replica)
+                    .await
+                    .ok_or_else(unanswered)?
+                    .err()
             };
             let summary = "the queue of another replica waits to be taken over";
             let symptom = Symptom::new(ConditionType::QueueUnattended, summary);
@@ -144,7 +148,8 @@ impl Adopter {
 
     /// Takes over the queues of one replica if its lease has ended. Returns `None` if the database
     /// did not answer, and the cause for an operator if the queues are left without an owner.
-    async fn look_at(&mut self, name: String) -> Option<Result<(), AdoptionError>> {
+    async fn look_at(&mut self, name: String, replica: &str) -> Option<Result<(), AdoptionError>> {
+        // The owner of a transfer has no lease. `TransferTask` adopts it.
         let Ok(lease_name) = Name::parse(&name) else {
             return Some(Ok(()));
         };
@@ -182,12 +187,25 @@ impl Adopter {
             // A binding may have messages in both stores: see `ReplicaQueues::holding`.
             pair.follow().await;
         }
-        match self.own.adopt(&name).await {
+        // Many pages take time, and a second replica would get some of them out of their order.
+        let renewing = async {
+            loop {
+                sleep(self.times.renew_interval()).await;
+                // The adoption is safe without the lease, and reports a database that fails.
+                drop(timeout(request_timeout, lease.renew(&claim, token)).await);
+            }
+        };
+        let adopted = tokio::select! {
+            biased;
+            adopted = self.own.adopt(&name) => adopted,
+            never = renewing => never,
+        };
+        match adopted {
             Ok(messages) => {
                 if messages > 0 {
                     info!(
                         event = "queue_adopted",
-                        from = name,
+                        from = replica,
                         messages,
                         "a replica has ended: its waiting messages are sent from here"
                     );

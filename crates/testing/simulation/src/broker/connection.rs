@@ -59,6 +59,7 @@ enum Ending {
 
 /// Serves a connection until it ends.
 pub(super) async fn serve(broker: Arc<SimBroker>, end: End) {
+    let life = end.life;
     let (mut reader, mut writer) = split(end);
     let mut read = BytesMut::new();
     let connect = timeout(TIMEOUT, async {
@@ -79,7 +80,7 @@ pub(super) async fn serve(broker: Arc<SimBroker>, end: End) {
         0 => Duration::MAX,
         seconds => Duration::from_secs(seconds.into()) * 3 / 2,
     };
-    let (mut client, wake) = SimClient::greet(broker, &connect);
+    let (mut client, wake) = SimClient::greet(broker, &connect, life);
     let mut heard = Instant::now();
     let outcome = loop {
         if let Err(violation) = client.take(&mut read) {
@@ -119,8 +120,8 @@ async fn at(due: Option<Instant>) {
 }
 
 impl SimClient {
-    /// Answers a CONNECT.
-    fn greet(broker: Arc<SimBroker>, connect: &RawConnect) -> (Self, Arc<Notify>) {
+    /// Answers a CONNECT of the process `life`.
+    fn greet(broker: Arc<SimBroker>, connect: &RawConnect, life: u32) -> (Self, Arc<Notify>) {
         let wake = Arc::new(Notify::new());
         let mut state = broker.state();
         state.connections += 1;
@@ -175,11 +176,16 @@ impl SimClient {
             .extend(limit.map(RawProperty::MaximumPacketSize));
         state.record.clients.push((Instant::now(), id.clone()));
         state.record.opened.insert(number, Instant::now());
+        state.record.processes.insert(number, (life, id.clone()));
+        if !session_present {
+            state.record.new_sessions.push(id.clone());
+        }
         drop(state);
+        broker.connected.notify_waiters();
         let what = if session_present { "resumed" } else { "new" };
         broker.trace.note(
             broker.name,
-            format_args!("{id} connects (connection {number}, {what} session)"),
+            format_args!("{id} connects (connection {number} of life {life}, {what} session)"),
         );
         let mut client = Self {
             broker,
@@ -295,7 +301,15 @@ impl SimClient {
                     }));
                 }
                 RawPacket::PingReq => self.put(&RawPacket::PingResp),
-                RawPacket::Disconnect(RawDisconnect { code, .. }) => {
+                RawPacket::Disconnect(RawDisconnect { code, properties }) => {
+                    // A DISCONNECT can change how long the session is kept (MQTT 5 §3.14.2.2.2).
+                    for property in &properties {
+                        if let RawProperty::SessionExpiry(seconds) = property
+                            && let Some(session) = self.broker.state().sessions.get_mut(&self.id)
+                        {
+                            session.expiry = Duration::from_secs((*seconds).into());
+                        }
+                    }
                     self.note(format_args!("hears {} say goodbye ({code:#04x})", self.id));
                     self.ending = Some(Ending::Goodbye);
                 }

@@ -32,6 +32,10 @@ pub struct Record {
     pub overflowed: Vec<u64>,
     /// When each connection began, by its number.
     pub opened: BTreeMap<u64, Instant>,
+    /// The process that opened each connection, and the client id, by the number of the connection.
+    pub processes: BTreeMap<u64, (u32, String)>,
+    /// The client ids that got a new session, once for each time.
+    pub new_sessions: Vec<String>,
     /// When each connection ended, by its number.
     pub ended: BTreeMap<u64, Instant>,
     /// The messages that the broker has lost before a client acknowledged them, and the reason.

@@ -118,26 +118,28 @@ impl BrokerSession {
             OverlapCopies::Each => 1,
         };
         for subscriptions in fitting.chunks(per_copy) {
-            let mut copy = publish.clone();
-            let identifiers = subscriptions.iter().filter_map(|(_, id)| *id);
-            copy.properties
-                .extend(identifiers.map(RawProperty::SubscriptionId));
-            let options = subscriptions.iter().fold(0, |all, (one, _)| all | one);
-            self.add(copy, options, policy.queue_limit, now, record);
+            self.add(publish, subscriptions, policy, now, record);
         }
         !fitting.is_empty()
     }
 
-    fn add(
+    /// Adds one copy of a message for these subscriptions.
+    pub(super) fn add(
         &mut self,
-        publish: RawPublish,
-        options: u8,
-        limit: usize,
+        publish: &RawPublish,
+        subscriptions: &[(u8, Option<u32>)],
+        policy: &Policy,
         now: Instant,
         record: &mut Record,
     ) {
+        let mut publish = publish.clone();
+        let identifiers = subscriptions.iter().filter_map(|(_, id)| *id);
+        publish
+            .properties
+            .extend(identifiers.map(RawProperty::SubscriptionId));
+        let options = subscriptions.iter().fold(0, |all, (one, _)| all | one);
         let number = number_of(&publish.payload);
-        if self.waiting.len() >= limit {
+        if self.waiting.len() >= policy.queue_limit {
             if let Some(number) = number {
                 record.lost.insert(number, LossCause::QueueFull);
                 if self.connection.is_some() {

@@ -4,20 +4,40 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, DeadLetterSelector, MessageId, Placement, ReadFrom, ReadLimit, Seq,
-    StoredEntry, StoredMessage, Timestamp, Topic,
+    BindingKey, DeadLetterInfo, DeadLetterSelector, MessageId, Placement, Quantity, ReadFrom,
+    ReadLimit, Seq, StoredEntry, StoredMessage, Timestamp, Topic,
 };
 use bridge_queue_postgres::{
-    BlockIndex, BlockIndexEntry, CommitResult, DeadLetterTotals, KeptEntry, MovedEntry,
-    OpenedQueues, QueueOwner, RedrivenDeadLetter, RemovedDeadLetter, RetainedUpdates, SettledRange,
-    TopicDigest, TransactionBatch, block_of,
+    BacklogTransfer, BlockIndex, BlockIndexEntry, CommitResult, DeadLetterTotals, KeptEntry,
+    MovedEntry, OpenedQueues, OtherOwner, OwnerNote, QueueOwner, RedrivenDeadLetter,
+    RemovedDeadLetter, RetainedUpdates, SettledRange, TopicDigest, TransactionBatch, block_of,
 };
+use tokio::time::Instant;
+
+/// Messages have gone from one member of a group to another one.
+#[derive(Debug, Clone)]
+pub struct QueueMove {
+    /// When the transaction was carried out.
+    pub at: Instant,
+    /// The member that had them.
+    pub from: String,
+    /// The member that gets them.
+    pub to: String,
+    /// In a transfer, the member whose messages they are. An adoption has none.
+    pub of: Option<String>,
+    /// Whether some of them are deferred.
+    pub has_deferred: bool,
+}
+
+/// How many kept messages one transaction adopts. It is small, so that worlds have several pages.
+const ADOPT_PAGE_SIZE: usize = 20;
 
 /// The tables. A clone costs little, because it shares the messages.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Tables {
     /// The owners, each with the number of its latest batch.
     owners: BTreeMap<String, (QueueOwner, u64)>,
+    notes: BTreeMap<String, OwnerNote>,
     blocks: BTreeMap<u64, Block>,
     latest_block: u64,
     kept: BTreeMap<(BindingKey, u64), KeptMessage>,
@@ -26,6 +46,8 @@ pub(super) struct Tables {
     /// For the judge: the dead letters that an operator has deleted. A process that is killed before
     /// it gets the answer does not count them.
     pub(super) deleted: Vec<(BindingKey, Arc<StoredMessage>)>,
+    /// For the judge.
+    pub(super) moves: Vec<QueueMove>,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -39,8 +61,24 @@ struct Block {
 #[derive(Debug, Clone)]
 pub(super) struct KeptMessage {
     owner: String,
+    replica: String,
     place: Placement,
     message: Arc<StoredMessage>,
+}
+
+impl Block {
+    /// The messages that are not settled, once for each binding.
+    fn waiting(&self) -> impl Iterator<Item = &StoredMessage> {
+        self.messages
+            .iter()
+            .flat_map(move |(number, (bindings, message))| {
+                let is_open = move |binding: &&BindingKey| {
+                    let mut done = self.done.iter();
+                    !done.any(|it| (it.first..=it.last).contains(number) && it.binding == **binding)
+                };
+                bindings.iter().filter(is_open).map(move |_| &**message)
+            })
+    }
 }
 
 impl KeptMessage {
@@ -105,12 +143,45 @@ impl Tables {
             batch: 0,
             blocks: blocks.map(|(number, _)| *number).collect(),
             kept: kept.collect(),
+            has_more: false,
         }
     }
 
+    /// The member whose process this owner is. The owner of a transfer has none.
+    pub(super) fn member_of(&self, name: &str) -> Option<String> {
+        let (owner, _) = self.owners.get(name)?;
+        (owner.token > 0).then(|| owner.replica.clone())
+    }
+
     pub(super) fn adopt(&mut self, to: &str, from: &str) -> OpenedQueues {
-        let adopted = self.of(from);
+        let mut adopted = self.of(from);
+        if adopted.kept.len() > ADOPT_PAGE_SIZE {
+            adopted.kept.truncate(ADOPT_PAGE_SIZE);
+            (adopted.blocks, adopted.has_more) = (Vec::new(), true);
+            self.owners
+                .entry(from.to_owned())
+                .and_modify(|(owner, _)| owner.token = 0);
+            for entry in &adopted.kept {
+                let kept = self.kept.entry((entry.binding.clone(), entry.number));
+                kept.and_modify(|kept| to.clone_into(&mut kept.owner));
+            }
+            return adopted;
+        }
+        let mut blocks = adopted.blocks.iter().map(|number| &self.blocks[number]);
+        if let Some((from, to)) = self.member_of(from).zip(self.member_of(to))
+            && from != to
+            && (!adopted.kept.is_empty() || blocks.any(|it| it.waiting().next().is_some()))
+        {
+            self.moves.push(QueueMove {
+                at: Instant::now(),
+                from,
+                to,
+                of: None,
+                has_deferred: adopted.kept.iter().any(|it| it.deferred),
+            });
+        }
         self.owners.remove(from);
+        self.notes.remove(from);
         let blocks = self.blocks.values_mut();
         for block in blocks.filter(|block| block.owner == from) {
             to.clone_into(&mut block.owner);
@@ -131,13 +202,19 @@ impl Tables {
         let OpenedQueues { blocks, kept, .. } = self.of(name);
         if blocks.is_empty() && kept.is_empty() {
             self.owners.remove(name);
+            self.notes.remove(name);
         }
     }
 
-    pub(super) fn others(&self, name: &str) -> Vec<String> {
+    pub(super) fn others(&self, name: &str) -> Vec<OtherOwner> {
         let owners = self.owners.values();
         let others = owners.filter(|(owner, _)| owner.name != name);
-        others.map(|(owner, _)| owner.name.clone()).collect()
+        let other = |(owner, _): &(QueueOwner, u64)| OtherOwner {
+            name: owner.name.clone(),
+            replica: owner.replica.clone(),
+            note: self.notes.get(&owner.name).cloned().unwrap_or_default(),
+        };
+        others.map(other).collect()
     }
 
     // === blocks ===
@@ -204,6 +281,11 @@ impl Tables {
                 self.kept.remove(&key);
             }
         }
+        if let Some(transfer) = batch.transfer {
+            self.transfer(name, transfer);
+        }
+        self.notes
+            .extend(batch.note.map(|note| (name.to_owned(), note)));
         for done in batch.done {
             self.block(done.first).done.push(done);
         }
@@ -235,11 +317,11 @@ impl Tables {
             kept,
             to,
         } = entry;
-        let owner = name.to_owned();
+        let (owner, replica) = (name.to_owned(), self.owners[name].0.replica.clone());
         let key = (binding.clone(), number);
         if kept {
             if let Some(kept) = self.kept.get_mut(&key) {
-                (kept.owner, kept.place) = (owner, to);
+                (kept.owner, kept.replica, kept.place) = (owner, replica, to);
             }
             return;
         }
@@ -252,11 +334,48 @@ impl Tables {
         let (_, message) = &block.messages[&number];
         let kept = KeptMessage {
             owner,
+            replica,
             place: to,
             message: message.clone(),
         };
         let before = self.kept.insert(key, kept);
         assert!(before.is_none(), "message {number} was kept already");
+    }
+
+    fn transfer(&mut self, from: &str, transfer: BacklogTransfer) {
+        let BacklogTransfer {
+            to,
+            binding,
+            entries,
+        } = transfer;
+        let mut has_deferred = false;
+        for (number, is_kept) in entries {
+            let key = (binding.clone(), number);
+            let (place, message) = match self.kept.remove(&key) {
+                Some(kept) if is_kept => (kept.place, kept.message),
+                None if !is_kept => (
+                    Placement::Queue,
+                    self.block(number).messages[&number].1.clone(),
+                ),
+                _ => panic!("the index is wrong about the place of message {number}"),
+            };
+            has_deferred |= matches!(place, Placement::Deferred(_));
+            let kept = KeptMessage {
+                owner: to.name.clone(),
+                replica: to.replica.clone(),
+                place,
+                message,
+            };
+            self.kept.insert(key, kept);
+        }
+        self.moves.push(QueueMove {
+            at: Instant::now(),
+            from: self.owners[from].0.replica.clone(),
+            to: to.replica.clone(),
+            of: to.name.rsplit('/').next().map(str::to_owned),
+            has_deferred,
+        });
+        self.owners.entry(to.name.clone()).or_insert((to, 0));
     }
 
     fn take_dead_letter(&mut self, key: &(BindingKey, u64)) -> Option<KeptMessage> {
@@ -293,6 +412,7 @@ impl Tables {
         let number = self.latest_block << 20;
         let kept = KeptMessage {
             owner: to.name.clone(),
+            replica: letter.replica.clone(),
             place: Placement::Queue,
             message: Arc::new((*letter.message).clone().redriven(id)),
         };
@@ -301,6 +421,12 @@ impl Tables {
     }
 
     // === reading ===
+
+    /// Every message that has not left, once for each binding.
+    pub(super) fn stored(&self) -> impl Iterator<Item = &StoredMessage> {
+        let kept = self.kept.values().map(|kept| &*kept.message);
+        self.blocks.values().flat_map(Block::waiting).chain(kept)
+    }
 
     pub(super) fn read(&self, binding: &BindingKey, entries: &[(u64, bool)]) -> Vec<StoredEntry> {
         let found = entries.iter().filter_map(|(number, kept)| {
@@ -368,11 +494,13 @@ impl Tables {
             .all(|owner| owner.is_some_and(|owner| owner == name))
     }
 
-    /// The first owner counts the dead letters of those that are gone.
+    /// The dead letters of an owner that is gone count at the latest owner of the same replica, or else at
+    /// the first owner.
     pub(super) fn totals(&self, name: &str) -> Vec<(BindingKey, DeadLetterTotals)> {
-        let mut owners = self.owners.values();
-        let first = owners.find(|(owner, _)| !owner.exclusive);
-        let is_first = first.is_some_and(|(owner, _)| owner.name == name);
+        let owners = self.owners.values().map(|(owner, _)| owner);
+        let running = owners.filter(|owner| !owner.exclusive && owner.token > 0);
+        let running: BTreeMap<_, _> = running.map(|it| (&it.replica, &*it.name)).collect();
+        let first = running.values().min();
         let mut totals: BTreeMap<BindingKey, DeadLetterTotals> = BTreeMap::new();
         for ((binding, _), kept) in &self.kept {
             if kept.dead_letter().is_some() {
@@ -381,9 +509,15 @@ impl Tables {
                 } = kept.gone(name);
                 let total = totals.entry(binding.clone()).or_default();
                 total.all += 1;
-                if own || is_first && !self.owners.contains_key(&kept.owner) {
-                    total.own.entries += 1;
-                    total.own.bytes += u64::from(size) + u64::from(more);
+                let successor = running.get(&kept.replica);
+                if own
+                    || successor.or(first) == Some(&name) && !self.owners.contains_key(&kept.owner)
+                {
+                    let letter = Quantity::one(u64::from(size) + u64::from(more));
+                    total.own += letter;
+                    if !own && successor.is_none() {
+                        total.adopted += letter;
+                    }
                 }
             }
         }

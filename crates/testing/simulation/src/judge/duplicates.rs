@@ -13,7 +13,7 @@ use crate::broker::{Arrival, Record};
 use crate::plan::{Plan, Trouble};
 
 /// How long the bridge may take to record in its store that a message was delivered.
-const RECORDED: Duration = Duration::from_secs(2);
+pub(super) const RECORDED: Duration = Duration::from_secs(2);
 
 /// One copy of a message that a destination has accepted.
 #[derive(Debug)]

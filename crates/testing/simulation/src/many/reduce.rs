@@ -36,8 +36,8 @@ pub(super) fn reduce(
     };
     reduction.shrink(plan.faults.len(), |w| &mut w.faults)?;
     reduction.shrink(plan.bindings.len(), |w| &mut w.bindings)?;
-    // A world under load needs its thousands of messages, and a change needs its backlog.
-    if plan.bottleneck.is_none() && plan.changes.is_none() {
+    // A world under load needs its thousands of messages, and a change or a group needs its backlog.
+    if plan.bottleneck.is_none() && plan.changes.is_none() && plan.group.is_none() {
         reduction.shrink(plan.messages.len(), |w| &mut w.messages)?;
     }
     reduction.shrink(plan.faults.len(), |w| &mut w.faults)?;

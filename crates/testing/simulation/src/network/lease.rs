@@ -115,7 +115,7 @@ impl LeaseLine {
         if self.uplink.is_dead() {
             return std::future::pending().await;
         }
-        if self.leases.away.load(Ordering::Relaxed) {
+        if self.leases.away.load(Ordering::Relaxed) || self.uplink.database_fault().is_some() {
             return Err(LeaseStoreError::Unreachable {
                 store: self.to_string(),
                 why: "it cannot be reached".to_owned(),

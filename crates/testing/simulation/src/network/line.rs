@@ -28,6 +28,8 @@ pub(super) struct Line(Weak<Mutex<LineState>>);
 /// One end of a connection. Dropping it closes the connection after the data that was written.
 #[derive(Debug)]
 pub struct End {
+    /// The number of the process that has opened the connection.
+    pub life: u32,
     state: Arc<Mutex<LineState>>,
     /// The direction of the data that is written here.
     way: Direction,
@@ -62,7 +64,7 @@ struct Pipe {
 impl Line {
     /// Creates a connection. Returns the end of the bridge, the end of the broker, and the
     /// network's reference.
-    pub(super) fn new(link: Link) -> (End, End, Self) {
+    pub(super) fn new(link: Link, life: u32) -> (End, End, Self) {
         let state = Arc::new(Mutex::new(LineState {
             link,
             to_broker: Pipe::default(),
@@ -70,6 +72,7 @@ impl Line {
             cut: false,
         }));
         let end = |way| End {
+            life,
             state: Arc::clone(&state),
             way,
             arrival: None,

@@ -124,6 +124,7 @@ impl Plan {
             cache_limit: None,
             has_steps: false,
             meters: None,
+            group: None,
             shared,
             longest_sync: Duration::from_millis(10),
             segment_bytes: 16 << 10,

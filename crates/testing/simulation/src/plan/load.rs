@@ -228,6 +228,7 @@ impl Bottleneck {
             cache_limit: None,
             has_steps: false,
             meters: None,
+            group: None,
             way_back: None,
             server: None,
             changes: None,
@@ -242,7 +243,7 @@ impl Bottleneck {
 }
 
 /// A binding with the default settings.
-const fn binding(route: &'static str, index: usize) -> Binding {
+pub(super) const fn binding(route: &'static str, index: usize) -> Binding {
     Binding {
         route,
         name: BINDINGS[index],

@@ -66,7 +66,7 @@ pub(in crate::receive) struct SubscribePlanner {
     /// The filters that a broker has granted.
     granted: HashSet<TopicFilter>,
     in_flight: Vec<TopicFilter>,
-    /// For each filter that is being replaced: how often its substitute was requested.
+    /// For each filter that is being replaced: how often its replacement was requested.
     substitute_attempts: HashMap<TopicFilter, u32>,
     /// The filters of the last answered request with their states before it, if the answer was a refusal.
     refused: Vec<(TopicFilter, Option<FilterState>)>,
@@ -277,8 +277,8 @@ impl SubscribePlanner {
         self.sent_at = now;
     }
 
-    /// Counts an attempt to subscribe to the substitute of `filter`. Returns `false` if none is left.
-    pub(in crate::receive) fn try_substitute(&mut self, filter: &TopicFilter) -> bool {
+    /// Counts an attempt to subscribe to the replacement of `filter`. Returns `false` if none is left.
+    pub(in crate::receive) fn try_replacement(&mut self, filter: &TopicFilter) -> bool {
         let attempts = self.substitute_attempts.entry(filter.clone()).or_default();
         *attempts = attempts.saturating_add(1);
         *attempts <= MAX_SUBSTITUTE_ATTEMPTS

@@ -215,6 +215,10 @@ impl<'a> StaleSubscriptions<'a> {
     fn of_an_earlier_connection(&self, shared: &ReaderShared) -> FilterAudiences {
         let known_filters = self.known_filters.at(&self.broker);
         match (self.resumed, known_filters.is_empty()) {
+            // Another member's filters are not in the record of this one.
+            (resumed, _) if shared.config.is_substitute => {
+                shared.counters.sessions_lost.add((!resumed).into());
+            }
             // aedes keeps no session without a subscription, and none was granted yet.
             (false, _) if self.closed_on_request && !shared.planner(|p| p.has_answers()) => {}
             (false, false) => {
@@ -472,16 +476,16 @@ impl<'a> StaleSubscriptions<'a> {
                 continue;
             }
             let group = crc32c::crc32c(self.client_id.as_bytes());
-            let substitute = format!("$share/bridge-{group:08x}/{filter}");
+            let replacement = format!("$share/bridge-{group:08x}/{filter}");
             if self.shared_available
-                && let Ok(parsed) = TopicFilter::parse(&substitute)
-                && shared.planner(|planner| planner.try_substitute(&asked.filter))
+                && let Ok(parsed) = TopicFilter::parse(&replacement)
+                && shared.planner(|planner| planner.try_replacement(&asked.filter))
             {
-                if !self.filters.contains(&substitute) {
-                    self.filters.push(substitute);
+                if !self.filters.contains(&replacement) {
+                    self.filters.push(replacement);
                     self.save(shared).await;
                 }
-                let substitute = [Subscription {
+                let replacement = [Subscription {
                     filter: parsed,
                     qos: asked.qos.min(shared.config.limits.highest_qos()),
                     no_local: false,
@@ -492,9 +496,9 @@ impl<'a> StaleSubscriptions<'a> {
                     shared.writer.retained_echoes().expect_twice();
                 }
                 // If the connection ends now, the planner must not blame the filters of `request`.
-                shared.planner(|planner| planner.sent(&substitute, shared.clock.monotonic()));
+                shared.planner(|planner| planner.sent(&replacement, shared.clock.monotonic()));
                 let exchange = async {
-                    let answer = line.subscribe(&substitute, RetainHandling::Never, None);
+                    let answer = line.subscribe(&replacement, RetainHandling::Never, None);
                     answered("SUBSCRIBE", answer).await
                 };
                 let code = shared.writer.while_paused(exchange).await?;
@@ -567,7 +571,15 @@ impl<'a> StaleSubscriptions<'a> {
             // On MQTT 3.1.1 an UNSUBACK has no codes and always means success.
             let done = std::iter::repeat(ReasonCode::SUCCESS);
             for (filter, code) in batch.iter().zip(answer.codes.into_iter().chain(done)) {
-                if code == ReasonCode::SUCCESS {
+                if code == ReasonCode::SUCCESS && shared.config.is_substitute {
+                    info!(
+                        event = "member_unsubscribed",
+                        session = %shared.config.name,
+                        client_id = self.client_id,
+                        filter,
+                        "the broker gives no new messages of this filter to the absent member"
+                    );
+                } else if code == ReasonCode::SUCCESS {
                     *ended += 1;
                     info!(
                         event = "leftover_subscription_ended",

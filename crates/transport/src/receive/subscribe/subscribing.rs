@@ -159,11 +159,9 @@ async fn serve(
             .cloned()
             .collect();
         if shared.config.protocol == Protocol::V311 {
-            shared
-                .retained
-                .lock()
-                .broker_subscriptions
-                .clone_from(granted);
+            // Another member of a group may end the subscriptions while this one is disconnected.
+            let kept = granted.iter().filter(|_| !wanted.shares());
+            shared.retained.lock().broker_subscriptions = kept.cloned().collect();
         }
         let announce = || {
             if status.covers(&open) {
