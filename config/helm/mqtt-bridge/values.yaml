@@ -8,7 +8,8 @@
 config: ""
 
 # The number of pods. Several pods need exclusive sessions or a `client_id_suffix`: see docs/src/scale-out.md.
-# Before you lower the number, read "Scale down" in docs/src/kubernetes.md.
+# With null, the chart leaves the number to an autoscaler or to `kubectl scale`, and Kubernetes begins with one pod.
+# Without `store.postgres`, read "Scale down" in docs/src/kubernetes.md before you lower the number.
 replicas: 1
 
 image: mqtt-bridge:0.2.0

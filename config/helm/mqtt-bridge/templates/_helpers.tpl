@@ -53,6 +53,11 @@ chart does not know restarts the pods. A test compares it with `mqtt-bridge plan
 {{- toJson $settings | sha256sum -}}
 {{- end }}
 
+{{/* Not empty if a route reads from a `$share` filter. */}}
+{{- define "mqtt-bridge.isGroup" -}}
+{{- if (include "mqtt-bridge.config" . | fromJson).routes | toJson | contains "\"$share/" }}true{{ end -}}
+{{- end }}
+
 {{/* The name of the Lease object; empty if the lease is not in Kubernetes. */}}
 {{- define "mqtt-bridge.leaseName" -}}
 {{- $config := include "mqtt-bridge.config" . | fromJson -}}

@@ -31,7 +31,13 @@ metadata:
     mqtt-bridge/database: {{ quote $database }}
 spec:
   serviceName: {{ $name }}
+  {{- /* `helm template` does not print NOTES.txt. */}}
+  {{- if and (include "mqtt-bridge.isGroup" .) (not $hasSharedQueue) }}
+  # Before you remove a pod of this group, run `mqtt-bridge leave` in it. Otherwise nobody delivers its messages.
+  {{- end }}
+  {{- if not (kindIs "invalid" .Values.replicas) }}
   replicas: {{ .Values.replicas }}
+  {{- end }}
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{- include "mqtt-bridge.labels" . | nindent 6 }}

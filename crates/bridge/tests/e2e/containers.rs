@@ -6,6 +6,8 @@ mod compose;
 mod ecs;
 mod examples;
 mod release;
+mod scaling;
+mod traffic;
 #[cfg(feature = "kubernetes")]
 mod upgrades;
 

@@ -32,25 +32,47 @@ fn edited(mut config: Value, path: &str, value: Value) -> Value {
     config
 }
 
-/// The manifests, or the error of Helm.
-fn render(values: &Value) -> Result<String, String> {
+/// The values of a file in the folder `examples`.
+fn example(name: &str) -> Value {
+    let file = format!("config/helm/mqtt-bridge/examples/{name}.yaml");
+    yaml::document(&read(&file))
+}
+
+/// The output of a command of Helm for the release `bridge`, or its error.
+fn run_helm(command: &[&str], values: &Value) -> Result<String, String> {
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(&file, values.to_string()).unwrap();
-    let mut template = helm().into_std();
-    template.args(["template", "bridge", ".", "--values"]);
-    let output = template.arg(file.path()).output().unwrap();
+    let mut helm = helm().into_std();
+    helm.args(command).args(["bridge", ".", "--values"]);
+    let output = helm.arg(file.path()).output().unwrap();
     if output.status.success() {
         return Ok(String::from_utf8(output.stdout).unwrap());
     }
     Err(String::from_utf8(output.stderr).unwrap())
 }
 
+/// The manifests, or the error of Helm.
+fn render(values: &Value) -> Result<String, String> {
+    run_helm(&["template"], values)
+}
+
+/// The text that Helm prints after an installation.
+fn notes(values: &Value) -> String {
+    let said = run_helm(&["install", "--dry-run=client"], values).unwrap();
+    said.split_once("NOTES:").expect(&said).1.to_owned()
+}
+
 /// The first manifest of this kind.
-fn object(config: &Value, kind: &str) -> Value {
-    let manifests = render(&json!({ "config": config.to_string() })).unwrap();
+fn manifest(values: &Value, kind: &str) -> Value {
+    let manifests = render(values).unwrap();
     let line = format!("\nkind: {kind}\n");
     let mut documents = manifests.split("\n---\n");
     yaml::document(documents.find(|it| it.contains(&line)).expect(kind))
+}
+
+/// Like [`manifest`], with the default values and this configuration.
+fn object(config: &Value, kind: &str) -> Value {
+    manifest(&json!({ "config": config.to_string() }), kind)
 }
 
 fn checksum(config: &Value) -> String {
@@ -203,24 +225,44 @@ fn admin_calls_are_balanced_only_between_pods_that_share_their_queue() {
 
 #[test]
 #[ignore = "long suite: it needs Helm"]
-fn the_installation_of_a_group_says_that_a_pod_has_to_leave() {
-    for (example, is_group) in [("share-group", true), ("exclusive-pair", false)] {
-        let mut install = helm().into_std();
-        install.args(["install", "bridge", ".", "--dry-run=client", "--values"]);
-        let output = install
-            .arg(format!("examples/{example}.yaml"))
-            .output()
-            .unwrap();
-        let said = String::from_utf8_lossy(&output.stdout);
-        let (_, notes) = said
-            .split_once("NOTES:")
-            .unwrap_or_else(|| panic!("{output:?}"));
-        assert_eq!(
-            notes.contains("exec bridge-2 -- mqtt-bridge leave"),
-            is_group,
-            "{notes}"
-        );
-        assert_eq!(notes.contains("covers only one pod"), is_group, "{notes}");
+fn the_installation_of_a_group_with_volumes_says_that_a_pod_has_to_leave() {
+    let mut values = example("share-group");
+    let config = yaml::document(values["config"].as_str().unwrap());
+    values["config"] = json!(edited(config, "store", json!({ "journal": {} })).to_string());
+    for (replicas, pod) in [(json!(3), "bridge-2"), (Value::Null, "bridge-NUMBER")] {
+        values["replicas"] = replicas;
+        let notes = notes(&values);
+        let command = format!("exec {pod} -- mqtt-bridge leave");
+        assert!(notes.contains(&command), "{notes}");
+        assert!(notes.contains("covers only one pod"), "{notes}");
+        assert!(!notes.contains("needs no command"), "{notes}");
+    }
+    // `helm template` prints no notes.
+    assert!(render(&values).unwrap().contains("`mqtt-bridge leave`"));
+}
+
+#[test]
+#[ignore = "long suite: it needs Helm"]
+fn the_examples_need_no_command_before_a_pod_is_removed() {
+    for (name, is_group) in [("share-group", true), ("exclusive-pair", false)] {
+        let values = example(name);
+        let notes = notes(&values);
+        assert_eq!(notes.contains("needs no command"), is_group, "{notes}");
+        assert!(!notes.contains("covers only one pod"), "{notes}");
+        for text in [notes, render(&values).unwrap()] {
+            assert!(!text.contains("mqtt-bridge leave"), "{text}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "long suite: it needs Helm"]
+fn the_number_of_pods_can_be_left_to_an_autoscaler() {
+    for replicas in [Some(3), Some(0), None] {
+        let values = edited(example("share-group"), "replicas", json!(replicas));
+        let set = manifest(&values, "StatefulSet");
+        let expected = replicas.map(Value::from);
+        assert_eq!(set["spec"].get("replicas"), expected.as_ref());
     }
 }
 

@@ -5,23 +5,25 @@ use std::time::Duration;
 
 use bridge_testkit::containers::{shell, try_shell, with_kubernetes};
 use bridge_testkit::{
-    ArrivalCounts, ClientOptions, MessageCollector, RawClient, RawPublish, numbered, wait_for,
-    wait_until,
+    ArrivalCounts, ClientOptions, MessageCollector, RawClient, wait_for, wait_until,
 };
 use serde_json::{Value, json};
-use tokio::sync::watch;
-use tokio::task::JoinHandle;
-use tokio::time::sleep;
-use tokio_util::sync::CancellationToken;
 
 use super::TIMEOUT;
 use super::release::{Release, kill, until_ready, waiting};
+use super::traffic::Traffic;
 use crate::fixture::{BRIDGE, publish};
 
 const EXCLUSIVE_PAIR: &str =
     include_str!("../../../../../config/helm/mqtt-bridge/examples/exclusive-pair.yaml");
-const SHARE_GROUP: &str =
+pub(super) const SHARE_GROUP: &str =
     include_str!("../../../../../config/helm/mqtt-bridge/examples/share-group.yaml");
+/// Without these lines, the pods of an example have a volume each.
+const STORE: &str = "  store:
+    postgres:
+      url: postgres://bridge@postgres.example.com/bridge
+      password_file: /run/secrets/mqtt-bridge/database-password
+";
 /// One more route for the end of an example.
 const SUMS: &str = "    sums:
       from: { session: plant, topics: [meter] }
@@ -77,9 +79,10 @@ async fn the_exclusive_pair_keeps_every_message_the_order_and_exact_sums() {
 
 #[tokio::test]
 #[ignore = "long suite: it needs Kubernetes"]
-async fn the_share_group_loses_and_strands_no_message() {
+async fn a_group_with_volumes_loses_and_strands_no_message() {
+    assert!(SHARE_GROUP.contains(STORE));
     let test = async {
-        let mut loaded = ReleaseUnderTraffic::start(SHARE_GROUP.to_owned()).await;
+        let mut loaded = ReleaseUnderTraffic::start(SHARE_GROUP.replace(STORE, "")).await;
         loaded.traffic.begin(loaded.release.plant.port());
         loaded.scale_up().await;
 
@@ -107,10 +110,10 @@ async fn the_share_group_loses_and_strands_no_message() {
 }
 
 /// A release between a publisher at the plant and a subscriber at the cloud.
-struct ReleaseUnderTraffic {
-    release: Release,
-    traffic: Traffic,
-    collector: MessageCollector,
+pub(super) struct ReleaseUnderTraffic {
+    pub(super) release: Release,
+    pub(super) traffic: Traffic,
+    pub(super) collector: MessageCollector,
 }
 
 impl ReleaseUnderTraffic {
@@ -121,6 +124,11 @@ impl ReleaseUnderTraffic {
         let health = "kubectl exec bridge-0 -- mqtt-bridge health --level full";
         let said = wait_for(health, TIMEOUT, async || try_shell(health).await.ok()).await;
         print!("{said}");
+        Self::new(release).await
+    }
+
+    /// Subscribes at the cloud. The traffic has not begun yet.
+    pub(super) async fn new(release: Release) -> Self {
         let collector = MessageCollector::start(release.cloud.port(), "plants/+/sensors/#").await;
         Self {
             release,
@@ -143,7 +151,7 @@ impl ReleaseUnderTraffic {
     }
 
     /// Waits for all messages that have been published so far.
-    async fn until_delivered(&self) {
+    pub(super) async fn until_delivered(&self) {
         let published = self.traffic.published();
         let is_complete = || self.collector.tally().missing(published).is_empty();
         wait_until("all messages have arrived", TIMEOUT, is_complete).await;
@@ -189,7 +197,7 @@ impl ReleaseUnderTraffic {
     }
 
     /// Ends the traffic. All messages have to arrive, and no pod may keep one.
-    async fn finish(&mut self) -> ArrivalCounts {
+    pub(super) async fn finish(&mut self) -> ArrivalCounts {
         let published = self.traffic.end().await;
         self.collector.until(published, TIMEOUT).await;
         for pod in self.release.pods() {
@@ -241,58 +249,4 @@ async fn until_backlog(pod: &str) {
         waiting(pod).await.filter(|count| *count >= BACKLOG)
     })
     .await;
-}
-
-/// Publishes up to 50 numbered messages a second, and a reading of a meter with each.
-struct Traffic {
-    /// The time of the first reading, in seconds since 1970. A window begins then.
-    start: u64,
-    published: watch::Sender<u64>,
-    stop: CancellationToken,
-    task: Option<JoinHandle<()>>,
-}
-
-impl Traffic {
-    fn new() -> Self {
-        let yesterday = jiff::Timestamp::now().as_second().unsigned_abs() - 86_400;
-        Self {
-            start: yesterday / 60 * 60,
-            published: watch::Sender::new(0),
-            stop: CancellationToken::new(),
-            task: None,
-        }
-    }
-
-    fn begin(&mut self, port: u16) {
-        let (start, published, stop) = (self.start, self.published.clone(), self.stop.clone());
-        self.task = Some(tokio::spawn(async move {
-            let mut client = RawClient::connect(port, "traffic").await.unwrap();
-            for number in (0..).take_while(|_| !stop.is_cancelled()) {
-                let messages = [numbered("sensors", number, 64), reading(start, number)];
-                client.publish_all(messages, 2).await.expect_all_accepted();
-                published.send_replace(number + 1);
-                sleep(Duration::from_millis(20)).await;
-            }
-        }));
-    }
-
-    fn published(&self) -> u64 {
-        *self.published.borrow()
-    }
-
-    fn reading(&self, number: u64) -> RawPublish {
-        reading(self.start, number)
-    }
-
-    /// Returns the number of messages.
-    async fn end(&mut self) -> u64 {
-        self.stop.cancel();
-        self.task.take().unwrap().await.unwrap();
-        self.published()
-    }
-}
-
-fn reading(start: u64, number: u64) -> RawPublish {
-    let payload = json!({ "time": start + number, "value": number });
-    RawPublish::new("meter", payload.to_string())
 }

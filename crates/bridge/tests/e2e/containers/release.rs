@@ -31,6 +31,13 @@ pub(super) struct Release {
 impl Release {
     /// Starts the servers, creates the Secret, and installs the chart.
     pub(super) async fn install(values: String, replicas: usize) -> Self {
+        let release = Self::prepare(values, replicas).await;
+        release.upgrade().await;
+        release
+    }
+
+    /// Starts the servers, and creates the Secret.
+    pub(super) async fn prepare(values: String, replicas: usize) -> Self {
         let authority = CertificateAuthority::new();
         let identity = authority.server_named(&["cloud.example.com", "postgres.example.com"]);
         let plant = Mosquitto::builder().persistence(true).start().await;
@@ -49,16 +56,14 @@ impl Release {
             database.password_file().display(),
         ))
         .await;
-        let release = Self {
+        Self {
             values,
             replicas,
             plant,
             cloud,
             _database: database,
             _authority: authority,
-        };
-        release.upgrade().await;
-        release
+        }
     }
 
     /// Applies the values and the number of replicas, and waits for the pods.
@@ -69,8 +74,7 @@ impl Release {
 
     /// Like [`Self::upgrade`], with other values, which may be refused.
     pub(super) async fn try_upgrade(&self, values: &str) -> Result<String, String> {
-        let file = NamedTempFile::new().unwrap();
-        fs::write(&file, format!("{values}{TRUST}")).unwrap();
+        let file = values_file(values);
         try_shell(&format!(
             "helm upgrade --install bridge config/helm/mqtt-bridge --wait --timeout 2m \
                  --values {} --set replicas={}",
@@ -78,6 +82,33 @@ impl Release {
             self.replicas
         ))
         .await
+    }
+
+    /// Applies the output of `helm template`, which has no number of replicas. Waits for the pods.
+    pub(super) async fn apply_manifests(&self) {
+        let file = values_file(&self.values);
+        shell(&format!(
+            "helm template bridge config/helm/mqtt-bridge --no-hooks --values {} \
+                 --set replicas=null | kubectl apply --filename -
+             kubectl rollout status statefulset/bridge",
+            file.path().display()
+        ))
+        .await;
+    }
+
+    /// Sets the number of pods as an autoscaler does. Waits until exactly these pods are ready.
+    pub(super) async fn scale(&mut self, replicas: usize) {
+        self.replicas = replicas;
+        shell(&format!(
+            "kubectl scale statefulset/bridge --replicas {replicas}"
+        ))
+        .await;
+        let line = "kubectl get statefulset/bridge \
+                    --output 'jsonpath={.status.replicas} {.status.readyReplicas}'";
+        wait_for("the pods are scaled", TIMEOUT, async || {
+            (shell(line).await == format!("{replicas} {replicas}")).then_some(())
+        })
+        .await;
     }
 
     /// The names of the pods.
@@ -135,10 +166,30 @@ pub(super) async fn kill(pod: &str) {
     until_ready(pod).await;
 }
 
+/// Ends a pod as the failure of its node does: its connections become silent, and no pod replaces
+/// it. No other pod can start afterwards.
+pub(super) async fn lose(pod: &str) {
+    let id = container(pod).await;
+    shell(&format!(
+        "kubectl cordon node
+         address=$(kubectl get pod {pod} --output 'jsonpath={{.status.podIP}}')
+         iptables --insert INPUT --source $address --jump DROP
+         ctr --namespace k8s.io task kill --signal KILL {id}
+         kubectl delete pod {pod} --now --wait=false"
+    ))
+    .await;
+}
+
 /// Waits until a pod exists and is ready.
 pub(super) async fn until_ready(pod: &str) {
     let line = format!("kubectl wait --for=condition=Ready --timeout=5s pod/{pod}");
     wait_for(&line, TIMEOUT, async || try_shell(&line).await.ok()).await;
+}
+
+fn values_file(values: &str) -> NamedTempFile {
+    let file = NamedTempFile::new().unwrap();
+    fs::write(&file, format!("{values}{TRUST}")).unwrap();
+    file
 }
 
 async fn container(pod: &str) -> String {
