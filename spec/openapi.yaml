@@ -1713,6 +1713,12 @@ paths:
       responses:
         "204":
           description: The session has ended, and its cookie is no longer valid
+        "207":
+          description: The session has ended here, but not yet at all replicas
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/LogoutResponse"
         default:
           description: An error
           content:
@@ -3079,7 +3085,8 @@ components:
           type: object
           description: |-
             How many of the matching ones have failed, by outcome. For a resend, `gaps` counts the periods in which
-            messages may be missing; `notes` names them.
+            messages may be missing; `notes` names them. For a delete, `resend_running` and `unknown_keys` count
+            no messages either.
           additionalProperties:
             type: integer
             format: int64
@@ -3132,8 +3139,9 @@ components:
         state:
           type: string
           description: |-
-            `running`, `done`, `cancelled` or `failed`. A resend that is `interrupted` continues at the next
-            start, or at another replica.
+            `running`, `done`, `cancelled` or `failed`. A job is `incomplete` if it has run to its end, and
+            `failed` is not empty; a dry run is then `done`. A resend that is `interrupted` continues at the
+            next start, or at another replica.
     LeaveView:
       type: object
       description: The progress of a replica that leaves its `$share` group.
@@ -3603,6 +3611,22 @@ components:
           type: string
           description: The name, and how the client has logged in.
           example: alice (page session 9c1f03ab of token 9f86d0)
+    LogoutResponse:
+      type: object
+      description: A logout that has not reached all replicas.
+      required:
+      - unconfirmed
+      properties:
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
+        unconfirmed:
+          type: array
+          items:
+            type: string
+          description: |-
+            The replicas that may accept the cookie until they have read the database again. While the database
+            is unavailable, there may be further ones.
     MessageDetail:
       allOf:
       - $ref: "#/components/schemas/MessageView"

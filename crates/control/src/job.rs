@@ -43,6 +43,9 @@ use crate::{
 const MAX_RUNNING: usize = 4;
 const MAX_REMEMBERED: usize = 100;
 
+/// The names in [`JobStatus::failed`] that count no messages. Each is a reason why the job may have missed some.
+pub const JOB_WARNINGS: [&str; 3] = ["gaps", "resend_running", "unknown_keys"];
+
 /// The id of a job. Ids stay unique across restarts.
 pub type JobId = MessageId;
 
@@ -104,7 +107,7 @@ pub enum JobState {
 }
 
 impl JobState {
-    /// The name of the state in the API.
+    /// The name of the state. See also [`JobStatus::state_name`].
     pub const fn as_str(&self) -> &'static str {
         match self {
             Self::Running => "running",
@@ -195,6 +198,27 @@ impl JobStatus {
             started: id.created_at(),
             ended: None,
         }
+    }
+
+    /// The name of its state in the API. A job that has run to its end with failures is `incomplete` (I41).
+    pub fn state_name(&self) -> &'static str {
+        let is_dry_run = matches!(
+            self.task,
+            JobTask::Delete { dry_run: true, .. } | JobTask::Resend { dry_run: true, .. }
+        );
+        if self.state == JobState::Done && !self.failed.is_empty() && !is_dry_run {
+            return "incomplete";
+        }
+        self.state.as_str()
+    }
+
+    /// How many messages have failed.
+    pub fn failed_messages(&self) -> u64 {
+        let failed = self
+            .failed
+            .iter()
+            .filter(|(name, _)| !JOB_WARNINGS.contains(name));
+        failed.map(|(_, count)| count).sum()
     }
 
     /// Counts the results of entries. Returns how many are successes.
@@ -331,6 +355,13 @@ impl Control {
         };
         shared.run_job(job.clone(), observer, worker.run());
         Ok(job)
+    }
+
+    /// Sets the name under which other replicas report the resends of this one. Only the first call has an effect.
+    pub fn name_replica(&self, name: &str) {
+        if let Ok(shared) = self.running() {
+            shared.replica.get_or_init(|| name.to_owned());
+        }
     }
 
     /// The latest jobs, the newest first.

@@ -53,8 +53,8 @@ pub use self::import::{DeadLetterImport, Importer};
 pub use self::inject::{InjectReport, InjectTarget};
 use self::job::JobTable;
 pub use self::job::{
-    DeleteRole, DeletedCounts, Deletion, InterruptedResend, JobId, JobObserver, JobOutcomes,
-    JobStall, JobState, JobStatus, JobTask, PartResults, PartRunner, Resend,
+    DeleteRole, DeletedCounts, Deletion, InterruptedResend, JOB_WARNINGS, JobId, JobObserver,
+    JobOutcomes, JobStall, JobState, JobStatus, JobTask, PartResults, PartRunner, Resend,
 };
 pub use self::list::{ListCursor, ListPage, MatchCount};
 use self::moves::MoveTracker;
@@ -180,6 +180,9 @@ pub enum ControlError {
         "a delete cannot run beside another delete or a resend; `mqtt-bridge jobs show` lists the jobs"
     )]
     DeleteConflict,
+    /// A delete cannot run beside the resend of a replica with the same shared queue.
+    #[error("a delete cannot run beside {0}; wait for its end, or cancel it")]
+    ResendRunning(String),
     /// Entries are deleted, but the store still has their bytes.
     #[error(
         "the messages are deleted, but their payloads are still in the store; run a delete again when it works"
@@ -197,6 +200,8 @@ struct ControlShared {
     compile_filter: OnceLock<Arc<dyn CompileFilter>>,
     /// Reads the messages of all replicas, if they share their queue.
     peers: OnceLock<Arc<dyn PeerQueues>>,
+    /// The name of this replica.
+    replica: OnceLock<String>,
     moves: Mutex<MoveTracker>,
     selection_permits: Arc<Semaphore>,
     /// Limits the number of test messages that have not settled.
@@ -219,6 +224,7 @@ impl Controller {
             runtime,
             compile_filter: OnceLock::new(),
             peers: OnceLock::new(),
+            replica: OnceLock::new(),
             moves: Mutex::default(),
             selection_permits: Arc::new(Semaphore::new(MAX_SELECTED)),
             inject_permits: Arc::new(Semaphore::new(MAX_INJECTED)),

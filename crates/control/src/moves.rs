@@ -15,7 +15,7 @@ use futures_util::future::{self, FutureExt, join_all};
 use parking_lot::MutexGuard;
 
 use crate::recent::RecentMap;
-use crate::{ControlShared, EntryId, EntryOutcome};
+use crate::{Control, ControlShared, EntryId, EntryOutcome};
 
 /// What to do with a dead letter.
 #[derive(Debug, Clone, Copy)]
@@ -66,6 +66,13 @@ impl MoveTracker {
     /// Whether the entry is being moved, or was redriven.
     pub(crate) fn contains(&self, letter: &EntryId) -> bool {
         self.in_flight.contains_key(letter) || self.redriven.get(letter).is_some()
+    }
+}
+
+impl Control {
+    /// The new id of the message, if this process has redriven the dead letter lately.
+    pub fn redriven_as(&self, letter: &EntryId) -> Option<MessageId> {
+        self.running().ok()?.moves().redriven.get(letter).copied()
     }
 }
 

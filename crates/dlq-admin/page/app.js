@@ -227,15 +227,17 @@ at('find').addEventListener('submit', (event) => {
 	search({ search: submitted(event).message });
 });
 at('log-out').addEventListener('click', async () => {
+	let text = 'You have logged out.';
 	try {
-		await remove('/api/v1/session', { login: true });
+		if (await remove('/api/v1/session', { login: true }))
+			text += ' Other replicas may accept a copy of this login until they reach the database again.';
 	} catch (error) {
 		const problem = Problem.from(error);
 		// The session has already ended.
 		if (problem.status !== 401) return failed(problem);
 	}
-	leave('You have logged out.');
-	announce('You have logged out.');
+	leave(text);
+	announce(text);
 });
 whenEnded(() => loggedIn && leave('Your session has ended. Log in again to continue where you were.'));
 whenChanged(() => refresh(true));

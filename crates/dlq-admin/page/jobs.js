@@ -6,7 +6,7 @@ import { announce, cell, childrenOf, find, h, keyed, pill, say, table } from './
 import { local, localTimes, many, number, visible, words } from './format.js';
 
 /** @type {Record<string, string>} */
-const STATES = { running: 'busy', done: 'good', cancelled: 'warn', interrupted: 'warn', failed: 'bad' };
+const STATES = { running: 'busy', done: 'good', failed: 'bad' };
 
 /**
  * What became of the messages that a job has queued, in words.
@@ -143,9 +143,9 @@ function display(row, job) {
 	const [, state, progress, done, failed, result, , acts] = childrenOf(row);
 	if (state.dataset.is !== job.state) {
 		state.dataset.is = job.state;
-		state.replaceChildren(pill(STATES[job.state] ?? 'calm', job.state));
+		state.replaceChildren(pill(STATES[job.state] ?? 'warn', job.state));
 		// Announces a job that has ended since it was first shown.
-		if (state.dataset.seen) announce(`The ${job.kind} is ${job.state}: ${number(job.done)} of ${number(job.matched)}.`);
+		if (state.dataset.seen) announce(`The ${job.kind} is ${job.state}: ${number(job.done)} moved.`);
 		state.dataset.seen = '1';
 	}
 	const [bar, text] = [find(progress, 'progress'), find(progress, 'span')];

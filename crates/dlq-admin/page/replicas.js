@@ -13,7 +13,7 @@ export function replicas() {
 	const body = h('tbody', {});
 	const root = h(
 		'div',
-		{ class: 'part', hidden: true },
+		{ class: 'part replicas', hidden: true },
 		h('div', { class: 'part-head' }, h('h2', {}, 'Replicas')),
 		table(
 			'Bindings of all replicas',

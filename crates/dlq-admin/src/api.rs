@@ -23,7 +23,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::routing::{get, post};
 
-use self::dead_letters::{change, export, import};
+use self::dead_letters::{change, export, import, redriven};
 use self::scope::Scope::{Bridge, Forwarded, Process};
 use self::table::CallTable;
 use crate::app::AppState;
@@ -46,6 +46,7 @@ pub(crate) fn for_replicas() -> Router<Arc<AppState>> {
             (Viewer, Process),
             post(replicas::refresh),
         )
+        .route(redriven::PATH, (Operator, Process), post(redriven::list))
         .route(
             delete::parts::PATH,
             (Admin, Process),

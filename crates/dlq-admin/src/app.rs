@@ -63,7 +63,9 @@ impl AppState {
             .shared_state()
             .map(|store| Arc::new(Mailbox::new(store, auth.clone())));
         if mailbox.is_some() {
-            auth.share_sessions(&bridge.described().bridge);
+            let described = bridge.described();
+            auth.share_sessions(&described.bridge);
+            control.name_replica(described.replica.as_deref().unwrap_or_default());
         }
         Self {
             mailbox,

@@ -194,4 +194,6 @@ pub struct SessionSummary {
     pub writes_as: Option<String>,
     /// What the broker keeps while the bridge is disconnected: `ephemeral` or `persistent`.
     pub mode: String,
+    /// Whether only the replica with the lease connects.
+    pub is_exclusive: bool,
 }

@@ -76,7 +76,7 @@ struct AwaitedCall<'a> {
 }
 
 /// What a process has seen of the calls. Its times are its own, because the clocks of replicas may differ.
-struct Inbox {
+struct SeenCalls {
     /// When the last read began that has succeeded. A call that it has not shown is younger.
     last_read: Instant,
     first_seen: BTreeMap<String, Instant>,
@@ -217,10 +217,10 @@ impl Mailbox {
         routes: Router,
         is_alone: impl Fn() -> bool,
     ) {
-        let (mut running, mut inbox) = (JoinSet::new(), Inbox::new(Instant::now()));
+        let (mut running, mut seen_calls) = (JoinSet::new(), SeenCalls::new(Instant::now()));
         loop {
             // A database that fails is a condition of its own.
-            let calls = self.take(&mut inbox).await;
+            let calls = self.take(&mut seen_calls).await;
             let is_idle = calls.is_err() || is_alone();
             for (id, request) in calls.unwrap_or_default() {
                 running.spawn(self.clone().answer(routes.clone(), id, request));
@@ -254,13 +254,14 @@ impl Mailbox {
     }
 
     /// Takes the calls for this process. It also exchanges the logouts.
-    async fn take(&self, inbox: &mut Inbox) -> Result<Vec<(String, ForwardedRequest)>, StoreError> {
+    async fn take(
+        &self,
+        seen_calls: &mut SeenCalls,
+    ) -> Result<Vec<(String, ForwardedRequest)>, StoreError> {
         let began = Instant::now();
-        let take = |document: &mut _| inbox.take(document, &self.process_id, Instant::now());
-        let mut calls = self.change(take).await?;
-        inbox.last_read = began;
-        calls.retain(|(id, _)| inbox.done.insert(id.clone()));
-        Ok(calls)
+        let take = |document: &mut _| seen_calls.take(document, &self.process_id, Instant::now());
+        let taken = self.change(take).await?;
+        Ok(seen_calls.confirm(began, taken))
     }
 
     /// Changes the document. `change` may be called several times.
@@ -305,9 +306,9 @@ impl Drop for AwaitedCall<'_> {
     }
 }
 
-// === impl Inbox ===
+// === impl SeenCalls ===
 
-impl Inbox {
+impl SeenCalls {
     const fn new(now: Instant) -> Self {
         Self {
             last_read: now,
@@ -341,6 +342,18 @@ impl Inbox {
                 _ => {}
             }
         }
+        taken
+    }
+
+    /// The store has saved the marks of `taken`, in a request that has begun at `began`. Returns the calls
+    /// that this process has not run yet.
+    fn confirm(
+        &mut self,
+        began: Instant,
+        mut taken: Vec<(String, ForwardedRequest)>,
+    ) -> Vec<(String, ForwardedRequest)> {
+        self.last_read = began;
+        taken.retain(|(id, _)| self.done.insert(id.clone()));
         taken
     }
 }
@@ -435,25 +448,40 @@ mod tests {
     #[test]
     fn a_call_is_taken_once_and_only_by_its_recipient() {
         let (now, mut document) = (Instant::now(), document_with_call_for("b"));
-        let mut take = |process_id| Inbox::new(now).take(&mut document, process_id, now).len();
+        let mut take = |process_id| {
+            SeenCalls::new(now)
+                .take(&mut document, process_id, now)
+                .len()
+        };
         assert_eq!([take("a"), take("b"), take("b")], [0, 1, 0]);
     }
 
     #[test]
     fn a_call_that_may_have_waited_through_an_outage_is_never_taken() {
         let (start, mut document) = (Instant::now(), document_with_call_for("b"));
-        let (mut inbox, now) = (Inbox::new(start), start + TAKE_TIMEOUT);
-        assert!(inbox.take(&mut document, "b", now).is_empty());
-        inbox.last_read = now;
-        assert!(inbox.take(&mut document, "b", now).is_empty());
+        let (mut seen_calls, now) = (SeenCalls::new(start), start + TAKE_TIMEOUT);
+        assert!(seen_calls.take(&mut document, "b", now).is_empty());
+        seen_calls.last_read = now;
+        assert!(seen_calls.take(&mut document, "b", now).is_empty());
+    }
+
+    #[test]
+    fn a_call_runs_once_although_a_failover_of_the_database_shows_it_as_new_again() {
+        let now = Instant::now();
+        let mut seen_calls = SeenCalls::new(now);
+        let runs = [(); 2].map(|()| {
+            let taken = seen_calls.take(&mut document_with_call_for("b"), "b", now);
+            seen_calls.confirm(now, taken).len()
+        });
+        assert_eq!(runs, [1, 0]);
     }
 
     #[test]
     fn the_call_of_a_caller_that_has_ended_is_removed() {
         let (start, mut document) = (Instant::now(), document_with_call_for("b"));
-        let mut inbox = Inbox::new(start);
+        let mut seen_calls = SeenCalls::new(start);
         for (age, calls) in [(Duration::ZERO, 1), (ANSWER_TIMEOUT, 1), (MAX_AGE, 0)] {
-            inbox.take(&mut document, "a", start + age);
+            seen_calls.take(&mut document, "a", start + age);
             assert_eq!(document.calls.len(), calls, "{age:?}");
         }
     }

@@ -304,6 +304,7 @@ impl From<ControlError> for Problem {
                 .retry_after(Duration::from_secs(5)),
             ControlError::Busy
             | ControlError::DeleteConflict
+            | ControlError::ResendRunning(_)
             | ControlError::ImportInProgress
             | ControlError::TooManyTaps(_) => {
                 Self::new(ProblemKind::TooManyJobs, error.to_string())

@@ -210,12 +210,13 @@ impl ClientError {
             Self::Host { .. } => Some("check the URL".to_owned()),
             Self::Connect { .. } => Some(
                 "does a bridge run there? Its log shows the address: search it for admin_listening. \
-                 Without a bridge, `dead-letters` reads with --data-dir and changes with --offline"
+                 With a shared queue, ask another replica with --url. \
+                 With a journal, `dead-letters` reads with --data-dir and changes with --offline"
                     .to_owned(),
             ),
             Self::Socket { .. } if self.is_unanswered() => Some(
-                "start the bridge, or use the file that it runs with. `dead-letters` also works without a \
-                 bridge: it reads with --data-dir and changes with --offline"
+                "start the bridge, or use the file that it runs with. With a shared queue, ask \
+                 another replica with --url. With a journal, `dead-letters` reads with --data-dir and changes with --offline"
                     .to_owned(),
             ),
             Self::Socket { .. } => {

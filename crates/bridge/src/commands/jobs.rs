@@ -5,6 +5,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use bridge_control::JOB_WARNINGS;
 use bridge_core::MessageId;
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{DeletedView, HeldUpView, JobList, JobView};
@@ -104,7 +105,7 @@ async fn list(client: &AdminClient, json: bool) -> anyhow::Result<ExitCode> {
         Column::Left("about"),
     ];
     let rows = jobs.into_iter().map(|job| {
-        let done = format!("{} of {}", job.done, job.matched);
+        let done = job.progress();
         let failed = failures(&job).to_string();
         [
             job.id,
@@ -206,7 +207,11 @@ fn is_running(job: &JobView) -> bool {
 }
 
 fn failures(job: &JobView) -> u64 {
-    job.failed.values().sum()
+    let failed = job
+        .failed
+        .iter()
+        .filter(|(name, _)| !JOB_WARNINGS.contains(&name.as_str()));
+    failed.map(|(_, count)| count).sum()
 }
 
 pub(super) fn exit_status(job: &JobView) -> ExitCode {
@@ -239,7 +244,7 @@ fn obstacle(job: &JobView) -> Option<String> {
     (!bindings.is_empty()).then(|| output::escape(&format!("held up at {}", bindings.join(", "))))
 }
 
-/// `redrive of all dead letters: done; 3 of 4 moved, 1 not: queue_full 1`.
+/// `redrive of all dead letters: incomplete; 3 of 4 moved, 1 not: queue_full 1`.
 fn summary(job: &JobView) -> String {
     let (kind, about, state) = (&job.kind, &job.about, &job.state);
     let verb = match kind.as_str() {
@@ -254,7 +259,7 @@ fn summary(job: &JobView) -> String {
     let mut text = if done > matched {
         format!("{kind} of {about}: {state}; {done} {verb}, which the steps made of {matched}")
     } else {
-        format!("{kind} of {about}: {state}; {done} of {matched} {verb}")
+        format!("{kind} of {about}: {state}; {} {verb}", job.progress())
     };
     // The other failures are not among the matching messages.
     let failed = ["expired", "step_failed", "too_large"].map(|it| job.failed.get(it).unwrap_or(&0));
@@ -266,9 +271,18 @@ fn summary(job: &JobView) -> String {
     }
     let mut failed = job.failed.clone();
     let gaps = failed.remove("gaps");
+    let warnings: Vec<_> = JOB_WARNINGS
+        .into_iter()
+        .filter(|it| failed.remove(*it).is_some())
+        .collect();
     if !failed.is_empty() {
-        let count: u64 = failed.values().sum();
-        text = format!("{text}, {count} not: {}", format::counts(&failed));
+        text = format!("{text}, {} not: {}", failures(job), format::counts(&failed));
+    }
+    if !warnings.is_empty() {
+        text = format!("{text}; more may be left: {}", warnings.join(", "));
+    }
+    if !job.has_total() {
+        text.push_str("; the rest of the selection is not counted");
     }
     text.extend(gaps.map(|it| format!("; more may be missing in {}", format::count(it, "gap"))));
     text
@@ -362,7 +376,7 @@ mod tests {
             "id": "019ad4a2-5614-7707-8707-070707070707",
             "kind": "redrive",
             "about": "dead letters with binding=out",
-            "state": "done",
+            "state": "incomplete",
             "among": 9,
             "looked_at": 9,
             "matched": 5,
@@ -375,12 +389,25 @@ mod tests {
         assert_eq!(obstacle(&job), None);
         assert_eq!(
             summary(&job),
-            "redrive of dead letters with binding=out: done; 2 of 5 moved, 3 not: \
+            "redrive of dead letters with binding=out: incomplete; 2 of 5 moved, 3 not: \
              binding_not_found 2, store_failed 1"
         );
         assert_eq!(exit_status(&job), exit::status(false));
         (job.kind, job.matched) = ("resend".to_owned(), 1);
         assert!(summary(&job).contains("2 resent, which the steps made of 1"));
+
+        (job.state, job.matched) = ("cancelled".to_owned(), 2);
+        job.failed.clear();
+        assert!(
+            summary(&job)
+                .ends_with("cancelled; 2 resent; the rest of the selection is not counted")
+        );
+
+        (job.kind, job.state) = ("delete".to_owned(), "incomplete".to_owned());
+        job.failed.insert("resend_running".to_owned(), 1);
+        assert!(
+            summary(&job).ends_with("incomplete; 2 of 2 deleted; more may be left: resend_running")
+        );
     }
 
     #[test]

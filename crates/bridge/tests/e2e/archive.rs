@@ -7,6 +7,8 @@ mod selection;
 
 use std::fs;
 
+use bridge_system_tests::deployment::Deployment;
+use bridge_system_tests::in_both_deployments;
 use bridge_testkit::{Mosquitto, RawProperty, RawPublish, TestConfig};
 use serde_json::Value;
 
@@ -30,9 +32,10 @@ fn renaming(config: TestConfig) -> TestConfig {
     config.route("steps: [{ filter: '.temp > 80' }, { transform: '{nr: (.order + 1000000)}' }]")
 }
 
-#[tokio::test]
-async fn an_order_is_found_by_its_text_with_nothing_declared_whatever_became_of_it() {
-    let mut env = Fixture::start(renaming).await;
+async fn an_order_is_found_by_its_text_with_nothing_declared_whatever_became_of_it(
+    deployment: Deployment,
+) {
+    let mut env = Fixture::start_in(deployment, renaming).await;
     let unrouted = RawPublish::new("orders/test", "order 4713");
     let header = RawProperty::user("customer", "Müller-AG");
     env.publish([unrouted, order(4711, 90), order(4712, 20).with(header)])
@@ -79,24 +82,31 @@ async fn an_order_is_found_by_its_text_with_nothing_declared_whatever_became_of_
     let wrong = env.ask_with("find --where", ".order ==").await;
     assert_eq!(wrong.code, 2, "{}", wrong.all());
 
+    // The rest reads the data folder.
+    if deployment == Deployment::Replicas {
+        return;
+    }
     env.bridge.stop().await;
     assert_says(
         &env.run("find --text 4711").await,
         &["\"order\":4711", "delivered"],
     );
 }
+in_both_deployments!(gate_single: an_order_is_found_by_its_text_with_nothing_declared_whatever_became_of_it);
 
-#[tokio::test]
-async fn trail_key_reads_the_payload_before_a_transform_renames_its_field() {
-    let env = Fixture::start(|config| renaming(config).route("trail_key: .order")).await;
+async fn trail_key_reads_the_payload_before_a_transform_renames_its_field(deployment: Deployment) {
+    let env = Fixture::start_in(deployment, |config| {
+        renaming(config).route("trail_key: .order")
+    })
+    .await;
     env.publish([order(4711, 90)]).await;
     env.drained(1).await;
     assert_says(&env.run("find --key 4711").await, &["delivered"]);
 }
+in_both_deployments!(gate_single: trail_key_reads_the_payload_before_a_transform_renames_its_field);
 
-#[tokio::test]
-async fn without_an_archive_a_search_and_a_resend_say_so() {
-    let env = Fixture::start(|config| config).await;
+async fn without_an_archive_a_search_and_a_resend_say_so(deployment: Deployment) {
+    let env = Fixture::start_in(deployment, |config| config).await;
     env.publish([order(4711, 90)]).await;
     env.drained(1).await;
     let found = env.ask("find --text 4711").await;
@@ -112,6 +122,7 @@ async fn without_an_archive_a_search_and_a_resend_say_so() {
     assert_ne!(resent.code, 0);
     assert_says(&resent.err, &["archive: { keep: 24h }"]);
 }
+in_both_deployments!(gate_single: without_an_archive_a_search_and_a_resend_say_so);
 
 #[tokio::test]
 async fn a_damaged_block_costs_that_block_and_is_reported() {
@@ -148,12 +159,11 @@ async fn a_damaged_block_costs_that_block_and_is_reported() {
     );
 }
 
-#[tokio::test]
-async fn a_viewer_cannot_search_payloads_and_sees_none_in_a_job() {
+async fn a_viewer_cannot_search_payloads_and_sees_none_in_a_job(deployment: Deployment) {
     let builder = Fixture::builder(|config| config.top(ARCHIVE));
     let builder =
         builder.with_admin_fields("tokens: { desk: { role: viewer, token_file: token } }");
-    let env = builder.to(Mosquitto::builder()).await;
+    let env = builder.deployed(deployment).to(Mosquitto::builder()).await;
     // The socket in the data folder has all rights.
     let as_owner = async |words| {
         let said = CommandOutput::of(env.command_with_file(words).spawn().unwrap()).await;
@@ -185,3 +195,4 @@ async fn a_viewer_cannot_search_payloads_and_sees_none_in_a_job() {
         assert!(!answer.to_string().contains("secret"), "{answer}");
     }
 }
+in_both_deployments!(gate_single: a_viewer_cannot_search_payloads_and_sees_none_in_a_job);

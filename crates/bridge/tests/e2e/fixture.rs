@@ -17,6 +17,7 @@ mod destinations;
 use std::ops::{Deref, DerefMut};
 use std::time::Duration;
 
+use bridge_system_tests::deployment::Deployment;
 use bridge_testkit::{
     CutMode, Mosquitto, MosquittoBuilder, Proxy, RawClient, RawPublish, TestConfig,
 };
@@ -32,8 +33,8 @@ pub(crate) use self::command::{
     CommandOutput, assert_says, json_of, on_a_terminal, run, stdout_of,
 };
 pub(crate) use self::destinations::{
-    DENYING, GRANTING, Grant, SHORT_DEFERRAL, ScriptedFixture, Withholding, dead_letter_ids,
-    refusing,
+    DENYING, GRANTING, Grant, SHORT_DEFERRAL, ScriptedFixture, Withholding, dead_letter_id,
+    dead_letter_ids, refusing,
 };
 
 /// The binary under test.
@@ -60,6 +61,16 @@ impl Fixture {
         config: impl FnOnce(TestConfig) -> TestConfig,
     ) -> impl Future<Output = Self> {
         Self::builder(config).between_persistent_brokers()
+    }
+
+    /// Like [`Self::start`], as one process or as replicas.
+    pub(crate) fn start_in(
+        deployment: Deployment,
+        config: impl FnOnce(TestConfig) -> TestConfig,
+    ) -> impl Future<Output = Self> {
+        Self::builder(config)
+            .deployed(deployment)
+            .between_persistent_brokers()
     }
 
     /// Starts the bridge between a plain Mosquitto and this one.

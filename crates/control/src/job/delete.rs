@@ -190,8 +190,8 @@ impl DeleteWorker {
             return self.run_part();
         }
         // A resend has some originals in memory, and would queue them again.
-        if !dry_run && self.wait(self.shared.any_replica_resends())?? {
-            return Err(ControlError::DeleteConflict);
+        if !dry_run && let Some(resend) = self.wait(self.shared.running_resend())?? {
+            return Err(ControlError::ResendRunning(resend));
         }
         let counts = self.count()?;
         // The job fails only at its end: a killed job may have emptied the queue without a scrub.
@@ -221,11 +221,14 @@ impl DeleteWorker {
         // The store is scrubbed also if the archive fails.
         let archive = self.erase_archive();
         let places = self.wait(self.shared.scrub())?;
-        let is_resending = self.wait(self.shared.any_replica_resends())??;
-        let why = "another replica has begun or continued a resend; cancel it, and run the same delete again";
-        self.fail("resend_running", is_resending.into(), why);
+        if let Some(resend) = self.wait(self.shared.running_resend())?? {
+            let why = format!(
+                "{resend} may have queued messages again; cancel it, and run the same delete again"
+            );
+            self.fail("resend_running", 1, &why);
+        }
         self.change(|job| {
-            let handled = job.done + job.failed.values().sum::<u64>();
+            let handled = job.done + job.failed_messages();
             if let Some(left @ 1..) = job.matched.checked_sub(handled) {
                 let note =
                     "of the counted messages were sent or removed before the job reached them";
@@ -255,7 +258,7 @@ impl DeleteWorker {
             self.flush_archive()?;
             self.erase_originals(false)?;
         }
-        self.change(|job| job.matched = job.done + job.failed.values().sum::<u64>());
+        self.change(|job| job.matched = job.done + job.failed_messages());
         Ok(())
     }
 

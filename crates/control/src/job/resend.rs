@@ -135,7 +135,7 @@ impl ControlShared {
         self: &Arc<Self>,
         id: JobId,
         resend: Resend,
-        (stored, record): (Option<ResendRecord>, ResendRecord),
+        (stored, mut record): (Option<ResendRecord>, ResendRecord),
         observer: Arc<dyn JobObserver>,
     ) -> Result<JobStatus, ControlError> {
         let task = JobTask::Resend {
@@ -147,6 +147,7 @@ impl ControlShared {
         };
         let mut job = JobStatus::new(id, task);
         record.restore(&mut job);
+        record.replica = self.replica.get().cloned();
         let queue = record.queue().ok_or(ControlError::NoSuchBinding)?;
         let (cancelled, position) = (self.add_job(&job)?, record.position());
         let state = self.runtime.recorder().filter(|_| !resend.dry_run);

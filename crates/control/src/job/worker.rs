@@ -15,7 +15,7 @@ use super::outcomes::OutcomeWatch;
 use super::stall_timer::StallTimer;
 use super::{JobId, JobKind, JobObserver, JobState};
 use crate::moves::{DeadLetterAction, MessageFacts};
-use crate::scan::{DeadLetterReader, ReadOrder};
+use crate::scan::{DeadLetterReader, ReadOrder, ScannedEntry};
 use crate::{ControlError, ControlShared, DeadLetterFilter, EntryId, EntryOutcome, EntryResult};
 
 /// How many entries a job moves at a time.
@@ -135,7 +135,7 @@ impl JobWorker {
     ) -> Result<Option<Duration>, StoreError> {
         if progress.pending.is_empty() && !progress.reader.is_at_end {
             let read = progress.reader.read(&self.shared, &self.filter);
-            let found = match self.cancelled.run_until_cancelled(read).await {
+            let mut found = match self.cancelled.run_until_cancelled(read).await {
                 None => return Ok(None),
                 Some(Ok(found)) => found,
                 Some(Err(failure)) => {
@@ -149,6 +149,7 @@ impl JobWorker {
                     return Err(failure);
                 }
             };
+            found.retain(|entry| !self.is_refused_again(entry));
             let looked_at = found.len() as u64;
             let taken = found.into_iter().filter_map(|found| {
                 let facts = found.facts_if_matched(&self.filter)?;
@@ -176,6 +177,17 @@ impl JobWorker {
             }
         }
         Ok((!progress.reader.is_at_end).then_some(Duration::ZERO))
+    }
+
+    /// Whether the message was redriven after the job began. In a shared queue, each replica has its own
+    /// range of numbers, so such a dead letter can have a number that the job has not passed yet.
+    fn is_refused_again(&self, entry: &ScannedEntry) -> bool {
+        let Ok(Some(letter)) = &entry.letter else {
+            return false;
+        };
+        self.shared.running_peers().is_some()
+            && letter.stored.cause.is_some()
+            && letter.stored.id.created_at() >= self.id.created_at()
     }
 
     /// Whether the binding should first send a part of its queue, because new messages wait behind

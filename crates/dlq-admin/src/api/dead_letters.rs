@@ -3,6 +3,7 @@
 pub(crate) mod change;
 pub(crate) mod export;
 pub(crate) mod import;
+pub(crate) mod redriven;
 mod view;
 
 use std::sync::Arc;

@@ -135,7 +135,13 @@ pub(crate) async fn cancel(
     let mut act = record.begin().await?;
     match app.control.cancel_job(id) {
         Ok(Some(job)) => {
-            act.ended(job.state.as_str());
+            // The job stops a moment later, and then records what it has done.
+            let was_running = job.state == JobState::Running;
+            act.ended(if was_running {
+                "cancelled"
+            } else {
+                "nothing changed"
+            });
             Ok(Json(job.into()))
         }
         Ok(None) => {
@@ -226,8 +232,7 @@ fn summary(job: &JobStatus) -> String {
             "start the job again for the remaining messages"
         );
     }
-    let failed: u64 = job.failed.values().sum();
-    let state = job.state.as_str();
+    let (state, failed) = (job.state_name(), job.failed_messages());
     let refused = Some(job.outcomes.refused).filter(|count| *count > 0);
     let refused = refused
         .map(|count| format!(", {count} refused"))
@@ -236,10 +241,8 @@ fn summary(job: &JobStatus) -> String {
     let archived = archived
         .map(|count| format!(" ({count} in the archive)"))
         .unwrap_or_default();
-    format!(
-        "{state}: {} of {}{archived}, {failed} failed{refused}",
-        job.done, job.matched
-    )
+    let progress = JobView::from(job.clone()).progress();
+    format!("{state}: {progress}{archived}, {failed} failed{refused}")
 }
 
 fn parse(id: &str) -> Result<JobId, Problem> {
@@ -252,6 +255,7 @@ fn unknown() -> Problem {
 
 impl From<JobStatus> for JobView {
     fn from(job: JobStatus) -> Self {
+        let state = job.state_name().to_owned();
         let failed = job.failed.into_iter();
         let held_up = job.held_up.into_iter().map(|(key, held)| HeldUpView {
             route: key.route.to_string(),
@@ -302,7 +306,7 @@ impl From<JobStatus> for JobView {
             },
             deleted,
             notes: failure.into_iter().chain(job.notes).collect(),
-            state: job.state.as_str().to_owned(),
+            state,
             among: job.among,
             looked_at: job.looked_at,
             matched: job.matched,

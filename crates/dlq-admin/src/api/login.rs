@@ -39,6 +39,14 @@ pub(crate) struct LoginResponse {
     read_only: bool,
 }
 
+/// A logout that has not reached all replicas.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct LogoutResponse {
+    /// The replicas that may accept the cookie until they have read the database again. While the database
+    /// is unavailable, there may be further ones.
+    unconfirmed: Vec<String>,
+}
+
 impl From<&Principal> for LoginResponse {
     fn from(who: &Principal) -> Self {
         Self {
@@ -109,6 +117,8 @@ pub(crate) async fn open(
     delete, path = "/api/v1/session", tag = "session", operation_id = "log_out",
     responses(
         (status = 204, description = "The session has ended, and its cookie is no longer valid"),
+        (status = 207, description = "The session has ended here, but not yet at all replicas",
+         body = LogoutResponse),
         (status = "default", description = "An error", body = ProblemDetails,
          content_type = "application/problem+json"),
     ),
@@ -121,8 +131,18 @@ pub(crate) async fn close(
 ) -> Result<Response, Problem> {
     query.end()?;
     let cookie = app.auth.log_out(&headers, *who.peer());
-    // A replica that does not answer now learns of the logout when it reads the database again.
-    drop(super::replicas::refresh_others(&app, &who).await);
     info!(target: "audit", event = "logout", who = %who, peer = %who.peer().address.ip());
-    Ok((StatusCode::NO_CONTENT, [(header::SET_COOKIE, cookie)]).into_response())
+    let cookie = [(header::SET_COOKIE, cookie)];
+    let unconfirmed = match super::replicas::refresh_others(&app, &who).await {
+        Ok(names) if names.is_empty() => {
+            return Ok((StatusCode::NO_CONTENT, cookie).into_response());
+        }
+        Ok(names) => names,
+        Err(_) => {
+            let others = app.others.lock();
+            others.views.iter().map(|it| it.name.clone()).collect()
+        }
+    };
+    let answer = Json(LogoutResponse { unconfirmed });
+    Ok((StatusCode::MULTI_STATUS, cookie, answer).into_response())
 }

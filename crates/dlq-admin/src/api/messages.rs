@@ -96,6 +96,12 @@ pub(crate) async fn list(
     for (original, previews) in page.originals.iter_mut().zip(previews) {
         original.bindings = previews.into_iter().map(Into::into).collect();
     }
+    if cursor.is_none() {
+        page.gaps.extend(hints::in_memory_of_others(
+            &app.others.lock().views,
+            &filter,
+        ));
+    }
     if attributed.is_none() {
         let gap = "the trail cannot say now who has redriven, deleted or given up a message";
         page.gaps.push(gap.to_owned());

@@ -85,7 +85,11 @@ async fn forward(
         return Ok(own);
     }
     let is_done = |answer: &ForwardedResponse| answer.is_success() && !answer.is_elsewhere;
-    let others = ask_others(app, &forwarded, is_done).await?;
+    choose_answer(own, &ask_others(app, &forwarded, is_done).await?)
+}
+
+/// Chooses among the answer of this replica, which has done nothing, and those of the others.
+fn choose_answer(own: Response, others: &[(String, CallState)]) -> Result<Response, Problem> {
     let answers = others.iter().filter_map(|(_, state)| state.answer());
     let best = answers.min_by_key(|answer| (answer.is_elsewhere, answer.status));
     let best = best.filter(|it| !it.is_elsewhere || it.status < own.status().as_u16());
@@ -136,4 +140,47 @@ async fn with_replica(response: Response, replica: &str) -> Result<Response, Pro
         head.headers.remove(header::CONTENT_LENGTH);
     }
     Ok(Response::from_parts(head, body))
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::http::StatusCode;
+
+    use super::*;
+    use crate::mailbox::CallState::{NotTaken, Taken};
+
+    fn answer(status: u16, is_elsewhere: bool) -> CallState {
+        let answer =
+            json!({ "status": status, "is_elsewhere": is_elsewhere, "headers": {}, "body": "" });
+        CallState::Answered(serde_json::from_value(answer).unwrap())
+    }
+
+    /// The status that the client gets, or the text of the error about a replica that has not answered.
+    fn chosen(own: u16, [a, b]: [CallState; 2]) -> String {
+        let own = StatusCode::from_u16(own).unwrap().into_response();
+        match choose_answer(own, &[("a".to_owned(), a), ("b".to_owned(), b)]) {
+            Ok(response) => response.status().as_u16().to_string(),
+            Err(problem) => problem.detail().to_owned(),
+        }
+    }
+
+    #[test]
+    fn i41_no_error_hides_a_replica_that_has_or_may_have_done_the_work() {
+        let (elsewhere, here) = (|it| answer(it, true), |it| answer(it, false));
+        for (own, others, expected) in [
+            (404, [here(200), Taken], "200"),
+            (404, [here(409), here(200)], "200"),
+            (404, [here(409), Taken], "replica b may have carried out"),
+            (404, [Taken, NotTaken], "replica a may have carried out"),
+            (404, [here(409), NotTaken], "409"),
+            (404, [elsewhere(404), NotTaken], "may concern replica b"),
+            (404, [elsewhere(404), here(503)], "503"),
+            (404, [elsewhere(503), elsewhere(404)], "404"),
+            (503, [elsewhere(503), elsewhere(404)], "404"),
+            (200, [elsewhere(404), Taken], "200"),
+        ] {
+            let chosen = chosen(own, others.clone());
+            assert!(chosen.contains(expected), "{own}, {others:?}: {chosen}");
+        }
+    }
 }

@@ -26,6 +26,9 @@ use crate::types::{
 
 /// The most alarms that the state of the bridge lists.
 const MAX_ALARMS: usize = 1_000;
+/// The remedy of `queue_unattended` for a shared queue. That of the condition itself also covers volumes.
+const UNATTENDED_SHARED_QUEUE: &str = "another replica takes the queue over when the lease of its replica ends; \
+                                       if this condition stays, check the database";
 
 impl From<&Condition> for ConditionView {
     fn from(condition: &Condition) -> Self {
@@ -73,6 +76,13 @@ pub(crate) async fn conditions(
         app.bridge.described().replica.as_deref(),
         &app.others.lock(),
     );
+    if app.has_shared_queue() {
+        let is_unattended =
+            |it: &&mut ConditionView| it.kind == ConditionType::QueueUnattended.as_str();
+        for item in items.iter_mut().filter(is_unattended) {
+            UNATTENDED_SHARED_QUEUE.clone_into(&mut item.remedy);
+        }
+    }
     let order = [Severity::Critical, Severity::Warning, Severity::Info].map(Severity::as_str);
     items.sort_by_key(|item| order.iter().position(|name| *name == item.severity));
     Ok(Json(List { items }))
@@ -354,7 +364,7 @@ pub(crate) async fn bindings(
     Ok(Json(List { items }))
 }
 
-/// Every binding of the configuration, with the numbers of all replicas.
+/// Every binding of any replica, with the numbers of all replicas.
 fn views_of_all(app: &AppState, status: &RuntimeStatus) -> Vec<BindingView> {
     let own = (Some(role(app, status)), views(app, status));
     let others = app.others.lock();
@@ -364,7 +374,13 @@ fn views_of_all(app: &AppState, status: &RuntimeStatus) -> Vec<BindingView> {
             Vec::deserialize(&replica.bindings).unwrap_or_default(),
         )
     });
-    sums::add_up(own, others.collect())
+    let described = app.bridge.described();
+    let is_exclusive = |name: &str| {
+        let route = described.routes.iter().find(|it| it.name.as_str() == name);
+        let mut sessions = described.sessions.iter();
+        route.is_some_and(|route| sessions.any(|it| it.is_exclusive && it.name == route.source))
+    };
+    sums::add_up(std::iter::once(own).chain(others).collect(), is_exclusive)
 }
 
 /// Every binding of the configuration, with the numbers of this replica.

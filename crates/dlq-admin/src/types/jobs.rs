@@ -92,8 +92,9 @@ pub struct JobView {
     pub kind: String,
     /// The selected messages, in words.
     pub about: String,
-    /// `running`, `done`, `cancelled` or `failed`. A resend that is `interrupted` continues at the next
-    /// start, or at another replica.
+    /// `running`, `done`, `cancelled` or `failed`. A job is `incomplete` if it has run to its end, and
+    /// `failed` is not empty; a dry run is then `done`. A resend that is `interrupted` continues at the
+    /// next start, or at another replica.
     pub state: String,
     /// Whether it works on dead letters, or on their originals.
     #[serde(default)]
@@ -111,7 +112,8 @@ pub struct JobView {
     /// those that are neither here nor in `failed`.
     pub done: u64,
     /// How many of the matching ones have failed, by outcome. For a resend, `gaps` counts the periods in which
-    /// messages may be missing; `notes` names them.
+    /// messages may be missing; `notes` names them. For a delete, `resend_running` and `unknown_keys` count
+    /// no messages either.
     pub failed: BTreeMap<String, u64>,
     /// What became of its messages.
     #[serde(default)]
@@ -131,6 +133,22 @@ pub struct JobView {
     #[schema(format = DateTime)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ended: Option<String>,
+}
+
+impl JobView {
+    /// Whether `matched` counts the whole selection. A resend counts the messages while it sends them.
+    pub fn has_total(&self) -> bool {
+        self.kind != "resend" || matches!(self.state.as_str(), "done" | "incomplete")
+    }
+
+    /// `3 of 4`, or only `3` if the total is not known.
+    pub fn progress(&self) -> String {
+        if self.has_total() {
+            format!("{} of {}", self.done, self.matched)
+        } else {
+            self.done.to_string()
+        }
+    }
 }
 
 /// A binding at which a job cannot continue for now.

@@ -215,6 +215,7 @@ fn binding(name_of: &str) -> BindingSpec {
 
 fn facts(name_of: &str, reads: bool) -> SessionSummary {
     SessionSummary {
+        is_exclusive: false,
         name: name(name_of),
         brokers: vec![format!("mqtt://{name_of}:1883")],
         transport: "MQTT",

@@ -1,5 +1,6 @@
 //! Tests of the executable between real servers, judged from outside: [`chaos`] causes faults, and
-//! [`interop`] tries a broker. [`recipe`] and [`transports`] have what several test programs share.
+//! [`interop`] tries a broker. [`deployment`], [`recipe`] and [`transports`] have what several test
+//! programs share.
 
 #![allow(
     clippy::unwrap_used,
@@ -11,6 +12,7 @@
 )]
 
 pub mod chaos;
+pub mod deployment;
 pub mod interop;
 pub mod recipe;
 pub mod transports;

@@ -5,10 +5,10 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use bridge_testkit::{
-    BindingLedger, BridgeProcess, Installation, Mosquitto, RawClient, RawPublish, wait_for,
-};
+use bridge_testkit::{BridgeProcess, Installation, Mosquitto, RawClient, RawPublish, wait_for};
 use tokio::process::Command;
+
+use crate::deployment::{Deployment, Peers};
 
 /// How long a test waits for anything.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
@@ -90,6 +90,7 @@ pub struct Recipe {
     program: &'static str,
     /// The bridge.
     pub bridge: BridgeProcess,
+    peers: Peers,
     /// Its configuration and its data.
     pub installation: Installation,
 }
@@ -102,7 +103,18 @@ impl Recipe {
 
     /// Puts a port of 127.0.0.1 in place of each address. The file must pass `check`, which runs
     /// its `tests`, without a warning.
-    pub async fn of_text(program: &'static str, mut text: String, ports: &[(&str, u16)]) -> Self {
+    pub async fn of_text(program: &'static str, text: String, ports: &[(&str, u16)]) -> Self {
+        Self::deployed(program, text, ports, Deployment::Single, (0, "")).await
+    }
+
+    /// Like [`Self::of_text`]. `admin` has the port and the token of the admin API.
+    pub async fn deployed(
+        program: &'static str,
+        mut text: String,
+        ports: &[(&str, u16)],
+        deployment: Deployment,
+        admin: (u16, &str),
+    ) -> Self {
         for (address, port) in ports {
             assert!(text.contains(address), "{address} is not in\n{text}");
             text = text.replace(address, &format!("127.0.0.1:{port}"));
@@ -117,9 +129,13 @@ impl Recipe {
             " --deny-warnings"
         };
         command(program, &installation, &format!("check{strict}")).await;
+        let (bridge, peers) = deployment
+            .start(&installation, installation.bridge(program), admin)
+            .await;
         Self {
             program,
-            bridge: installation.bridge(program).start().await,
+            bridge,
+            peers,
             installation,
         }
     }
@@ -129,11 +145,23 @@ impl Recipe {
         command(self.program, &self.installation, words).await
     }
 
+    /// Lets each process apply the file. `token` is that of the admin API.
+    pub async fn reload(&self, token: &str) {
+        if self.peers.is_empty() {
+            self.command("reload").await;
+        }
+        for url in self.peers.admin_urls() {
+            let mut reload = Command::new(self.program);
+            reload.args(["reload", "--url", &url]);
+            output_of(reload.env("BRIDGE_ADMIN_TOKEN", token)).await;
+        }
+    }
+
     /// Waits until a binding has delivered and given up exactly this many messages.
     pub async fn settled(&self, route: &str, binding: &str, delivered: u64, dead_letters: u64) {
         let what = format!("{delivered} are delivered, and {dead_letters} are dead letters");
         wait_for(&what, TIMEOUT, async || {
-            let now = BindingLedger::of(&self.bridge.metrics().await, route, binding);
+            let now = self.peers.ledger(&self.bridge, (route, binding)).await;
             let counts = (now.delivered, now.dead_letters);
             (counts == (delivered, dead_letters) && now.is_drained()).then_some(())
         })

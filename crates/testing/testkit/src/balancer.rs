@@ -16,7 +16,14 @@ pub struct Balancer {
 impl Balancer {
     /// Balances between these ports of 127.0.0.1.
     pub async fn start(servers: Vec<u16>) -> Self {
-        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+        Self::at(0, servers).await
+    }
+
+    /// Like [`Self::start`], but listens at `port`.
+    pub async fn at(port: u16, servers: Vec<u16>) -> Self {
+        let listener = TcpListener::bind(("127.0.0.1", port))
+            .await
+            .expect("a free port");
         let port = listener.local_addr().expect("it is bound").port();
         let task = tokio::spawn(async move {
             let (mut servers, mut requests) = (servers, JoinSet::new());

@@ -1,6 +1,7 @@
 //! The ledger of a binding, calculated only from its metrics.
 
 use std::fmt;
+use std::ops::AddAssign;
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -136,6 +137,24 @@ impl BindingLedger {
     /// Whether nothing is in progress and no message is queued or deferred.
     pub fn is_drained(&self) -> bool {
         self.is_quiet() && self.queued + self.deferred == 0
+    }
+}
+
+/// Adds the ledger of another replica.
+impl AddAssign for BindingLedger {
+    fn add_assign(&mut self, other: Self) {
+        self.received += other.received;
+        self.carried_over += other.carried_over;
+        self.injected += other.injected;
+        self.imported += other.imported;
+        self.delivered += other.delivered;
+        self.queued += other.queued;
+        self.deferred += other.deferred;
+        self.dead_letters += other.dead_letters;
+        self.dropped += other.dropped;
+        self.left += other.left;
+        self.deleted += other.deleted;
+        self.in_progress += other.in_progress;
     }
 }
 

@@ -1,5 +1,7 @@
 //! The admin API of a running bridge, as the engineer on call uses it.
 
+use bridge_system_tests::deployment::Deployment;
+use bridge_system_tests::in_both_deployments;
 use bridge_testkit::{MessageCollector, Mosquitto, numbered, wait_for};
 use serde_json::{Value, json};
 
@@ -9,15 +11,18 @@ use crate::fixture::{
 
 const SENT: u64 = 20;
 
-#[tokio::test]
-async fn i22_after_the_cause_is_mended_a_redrive_reaches_the_one_binding_that_missed_it() {
+async fn i22_after_the_cause_is_mended_a_redrive_reaches_the_one_binding_that_missed_it(
+    deployment: Deployment,
+) {
     let source = Mosquitto::start().await;
     let one = Mosquitto::start().await;
     let two = Mosquitto::builder().acl("topic read #\n").start().await;
     let three = Mosquitto::start().await;
     let brokers = [("one", &one), ("two", &two), ("three", &three)];
     let urls = brokers.map(|(name, broker)| (name, broker.url()));
-    let builder = BridgeBuilder::fan_out(&source.url(), &urls, SHORT_DEFERRAL).with_admin();
+    let builder = BridgeBuilder::fan_out(&source.url(), &urls, SHORT_DEFERRAL)
+        .with_admin()
+        .deployed(deployment);
     // The audit log is written with every log filter.
     let builder = builder.process(|it| it.args(["--log", "error"]));
     let mut bridge = builder.start().await;
@@ -80,13 +85,18 @@ async fn i22_after_the_cause_is_mended_a_redrive_reaches_the_one_binding_that_mi
     assert_eq!(admin.get("/dead-letters").await["total"], 0);
 
     bridge.stop().await;
-    assert_says(&bridge.stderr(), &["action=\"redrive\""]);
-    assert!(!bridge.output().contains(TOKEN), "the token is in the log");
+    assert_says(&bridge.logs(), &["action=\"redrive\""]);
+    assert!(
+        !(bridge.logs() + &bridge.stdout()).contains(TOKEN),
+        "the token is in the log"
+    );
 }
+in_both_deployments!(
+    i22_after_the_cause_is_mended_a_redrive_reaches_the_one_binding_that_missed_it
+);
 
-#[tokio::test]
-async fn i23_a_redrive_that_moves_only_some_answers_207() {
-    let env = Fixture::denying().await;
+async fn i23_a_redrive_that_moves_only_some_answers_207(deployment: Deployment) {
+    let env = Fixture::denying_in(deployment).await;
     env.refused(&["t/1", "t/2"]).await;
     env.destination.reload(GRANTING).await;
     let admin = env.admin();
@@ -102,3 +112,4 @@ async fn i23_a_redrive_that_moves_only_some_answers_207() {
         assert_eq!(answer["results"].as_array().unwrap().len(), ids.len());
     }
 }
+in_both_deployments!(gate_single: i23_a_redrive_that_moves_only_some_answers_207);

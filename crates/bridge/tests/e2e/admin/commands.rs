@@ -1,13 +1,15 @@
 //! Commands that ask a running bridge.
 
-use bridge_testkit::{CertificateAuthority, RawClient, wait_for};
+use bridge_system_tests::deployment::Deployment;
+use bridge_system_tests::in_both_deployments;
+use bridge_testkit::{CertificateAuthority, RawClient, numbered, wait_for};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
 
 use crate::fixture::{
-    Fixture, GRANTING, Grant, SHORT_DEFERRAL, TIMEOUT, TOKEN, assert_says, dead_letter_ids,
-    messages, on_a_terminal, run, subscriber,
+    Fixture, GRANTING, Grant, SHORT_DEFERRAL, TIMEOUT, TOKEN, assert_says, dead_letter_id,
+    dead_letter_ids, messages, on_a_terminal, run, subscriber,
 };
 
 async fn topics_of(client: &mut RawClient, count: usize) -> Vec<String> {
@@ -18,11 +20,13 @@ async fn topics_of(client: &mut RawClient, count: usize) -> Vec<String> {
     topics
 }
 
-#[tokio::test]
-async fn an_operator_resolves_an_incident_from_the_command_line() {
-    let env = Fixture::denying().await;
+async fn an_operator_resolves_an_incident_from_the_command_line(deployment: Deployment) {
+    let env = Fixture::denying_in(deployment).await;
     let mut subscriber = subscriber(env.destination.port()).await;
-    let ids = env.refused(&["bad/1", "bad/2", "worse/\u{202e}x"]).await;
+    let topics = ["worse/\u{202e}x", "bad/2", "bad/1"];
+    env.refused(&topics).await;
+    let letters = env.json("dead-letters list").await;
+    let ids = topics.map(|topic| dead_letter_id(&letters, topic));
 
     let listed = env.ask("dead-letters list").await;
     assert_eq!(listed.code, 0, "{}", listed.all());
@@ -78,12 +82,14 @@ async fn an_operator_resolves_an_incident_from_the_command_line() {
     let shown = env.ask(&format!("dead-letters show {}", ids[0])).await;
     assert_eq!(shown.code, 1, "{}", shown.all());
 }
+in_both_deployments!(an_operator_resolves_an_incident_from_the_command_line);
 
-#[tokio::test]
-async fn a_redrive_that_is_refused_again_says_so_and_names_the_new_entry() {
+async fn a_redrive_that_is_refused_again_says_so_and_names_the_new_entry(deployment: Deployment) {
     let grant = Grant::default();
     let withholding = grant.withholding(0x99, |publish| publish.topic.starts_with("bad"));
-    let builder = Fixture::builder(|config| config).with_admin();
+    let builder = Fixture::builder(|config| config)
+        .with_admin()
+        .deployed(deployment);
     let env = builder.start_scripted(withholding).await;
     env.publish(messages(&["bad/1", "bad/2"])).await;
     let reason = [("reason", "payload_format_invalid")];
@@ -115,11 +121,38 @@ async fn a_redrive_that_is_refused_again_says_so_and_names_the_new_entry() {
         delivered.out
     );
 }
+in_both_deployments!(gate_single: a_redrive_that_is_refused_again_says_so_and_names_the_new_entry);
 
-#[tokio::test]
-async fn a_large_redrive_is_a_job_that_is_followed_to_its_end() {
+async fn i21_a_job_does_not_redrive_what_was_refused_again(deployment: Deployment) {
+    // Each replica has more dead letters than a job reads at once.
+    const MANY: u64 = 1_200;
+    let withholding = Grant::default().withholding(0x99, |_| true);
+    let builder = Fixture::builder(|config| config)
+        .with_admin()
+        .deployed(deployment);
+    let env = builder.start_scripted(withholding).await;
+    env.publish((0..MANY).map(|n| numbered("bad", n, 64))).await;
+    env.until("all are refused", |it| it.dead_letters == MANY)
+        .await;
+    // The replica with the lowest numbers runs the job, so the new dead letters come before the last one.
+    let letters = env.json("dead-letters list --all").await;
+    let lowest = letters["dead_letters"].as_array().unwrap().last().unwrap();
+    let url = match lowest["replica"].as_str() {
+        Some(replica) => env.peers.admin_url(replica),
+        None => env.admin_url(),
+    };
+    let redrive = ["dead-letters", "redrive", "--all", "--yes", "--url", &url];
+    let redriven = run(&redrive, &[("BRIDGE_ADMIN_TOKEN", TOKEN)], b"").await;
+    assert_says(&redriven.all(), &[&format!("done; {MANY} of {MANY} moved")]);
+}
+in_both_deployments!(
+    #[ignore = "long suite: the destination refuses 1,200 messages twice"]
+    i21_a_job_does_not_redrive_what_was_refused_again
+);
+
+async fn a_large_redrive_is_a_job_that_is_followed_to_its_end(deployment: Deployment) {
     const MANY: usize = 1_100;
-    let env = Fixture::denying().await;
+    let env = Fixture::denying_in(deployment).await;
     let topics: Vec<String> = (0..MANY).map(|n| format!("bad/{n}")).collect();
     let topics: Vec<&str> = topics.iter().map(String::as_str).collect();
     env.refused(&topics).await;
@@ -148,9 +181,9 @@ async fn a_large_redrive_is_a_job_that_is_followed_to_its_end() {
     let shown = env.ask(&format!("jobs show {nothing}")).await;
     assert_eq!(shown.code, 1, "{}", shown.all());
 }
+in_both_deployments!(gate_single: a_large_redrive_is_a_job_that_is_followed_to_its_end);
 
-#[tokio::test]
-async fn a_job_continues_when_the_command_stops_watching_it() {
+async fn a_job_continues_when_the_command_stops_watching_it(deployment: Deployment) {
     const MANY: usize = 1_010;
     let builder = Fixture::builder(|config| {
         // A job fills only half of the queue, and then waits.
@@ -159,7 +192,11 @@ async fn a_job_continues_when_the_command_stops_watching_it() {
             .binding("queue: { max_entries: 10 }")
             .binding("dead_letters: { max_entries: 10000 }")
     });
-    let env = builder.with_admin().start_denying().await;
+    let env = builder
+        .with_admin()
+        .deployed(deployment)
+        .start_denying()
+        .await;
     let topics: Vec<String> = (0..MANY).map(|n| format!("bad/{n}")).collect();
     let topics: Vec<&str> = topics.iter().map(String::as_str).collect();
     env.refused(&topics).await;
@@ -196,13 +233,15 @@ async fn a_job_continues_when_the_command_stops_watching_it() {
     let cancelled = env.ask(&format!("jobs cancel {id}")).await;
     assert_eq!(cancelled.code, 0, "{}", cancelled.all());
     assert_says(&cancelled.out, &["cancelled; 5 of"]);
+    let actions = env.json("actions --action cancel").await;
+    assert_eq!(actions["items"][0]["outcome"], "cancelled", "{actions}");
     let listed = env.json("dead-letters list --limit 1").await;
     assert_eq!(listed["total"], MANY - 5);
 }
+in_both_deployments!(a_job_continues_when_the_command_stops_watching_it);
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_delete_asks_for_confirmation_on_a_terminal() {
-    let env = Fixture::denying().await;
+async fn a_delete_asks_for_confirmation_on_a_terminal(deployment: Deployment) {
+    let env = Fixture::denying_in(deployment).await;
     env.refused(&["bad/1"]).await;
     let config = env.installation.config_path();
     let delete = ["delete", "--all", "--config", config.to_str().unwrap()];
@@ -217,10 +256,10 @@ async fn a_delete_asks_for_confirmation_on_a_terminal() {
     assert_eq!(code, Some(0), "{shown}");
     assert!(shown.contains("1 of 1 deleted"), "{shown}");
 }
+in_both_deployments!(gate_single: a_delete_asks_for_confirmation_on_a_terminal);
 
-#[tokio::test]
-async fn a_binding_is_paused_and_a_test_message_waits_until_it_is_resumed() {
-    let env = Fixture::denying().await;
+async fn a_binding_is_paused_and_a_test_message_waits_until_it_is_resumed(deployment: Deployment) {
+    let env = Fixture::denying_in(deployment).await;
     let mut subscriber = subscriber(env.destination.port()).await;
     let paused = env.ask("bindings pause all/out").await;
     assert_eq!(
@@ -249,10 +288,10 @@ async fn a_binding_is_paused_and_a_test_message_waits_until_it_is_resumed() {
         assert_eq!(said.code, 1, "{wrong}: {}", said.all());
     }
 }
+in_both_deployments!(a_binding_is_paused_and_a_test_message_waits_until_it_is_resumed);
 
-#[tokio::test]
-async fn a_failed_request_is_explained_without_showing_the_token() {
-    let mut env = Fixture::denying().await;
+async fn a_failed_request_is_explained_without_showing_the_token(deployment: Deployment) {
+    let mut env = Fixture::denying_in(deployment).await;
     let url = env.admin_url();
     let config = env.installation.config_path();
     let config = config.to_str().unwrap();
@@ -318,11 +357,22 @@ async fn a_failed_request_is_explained_without_showing_the_token() {
     assert_eq!(said.code, 3, "{}", said.all());
     assert_says(&said.err, &["not of `monitor`"]);
 
+    // The other replicas would still answer.
+    if deployment == Deployment::Replicas {
+        return;
+    }
     env.bridge.stop().await;
     let gone = env.ask("dead-letters list").await;
     assert_eq!(gone.code, 3);
-    assert_says(&gone.err, &["`dead-letters` reads with --data-dir"]);
+    assert_says(
+        &gone.err,
+        &[
+            "With a shared queue, ask another replica",
+            "`dead-letters` reads with --data-dir",
+        ],
+    );
 }
+in_both_deployments!(gate_single: a_failed_request_is_explained_without_showing_the_token);
 
 #[tokio::test]
 async fn a_listener_with_a_private_ca_is_trusted_if_that_ca_is_given() {

@@ -1,5 +1,7 @@
 //! `mqtt-bridge find` by what people know, and what it says about its gaps.
 
+use bridge_system_tests::deployment::Deployment;
+use bridge_system_tests::in_both_deployments;
 use bridge_testkit::{RawProperty, RawPublish, wait_for};
 
 use crate::fixture::{Fixture, GRANTING, SHORT_DEFERRAL, TIMEOUT, assert_says, run};
@@ -14,13 +16,16 @@ async fn until_state(env: &Fixture, search: &str, state: &str) -> String {
     env.ask(&format!("find {search}")).await.out
 }
 
-#[tokio::test]
-async fn i30_a_message_is_found_by_its_key_and_its_payload_wherever_it_is() {
+async fn i30_a_message_is_found_by_its_key_and_its_payload_wherever_it_is(deployment: Deployment) {
     let builder = Fixture::builder(|config| {
         let config = config.binding(SHORT_DEFERRAL).route("trail_key: .order.id");
         config.binding("topic: \"erp/{topic}\"")
     });
-    let mut env = builder.with_admin().start_denying().await;
+    let mut env = builder
+        .with_admin()
+        .deployed(deployment)
+        .start_denying()
+        .await;
     let order = |id: u32| format!(r#"{{"order": {{"id": "ORDER-{id}"}}}}"#);
     let payload = env.installation.config_path().with_file_name("payload");
     std::fs::write(&payload, order(4711)).unwrap();
@@ -51,6 +56,10 @@ async fn i30_a_message_is_found_by_its_key_and_its_payload_wherever_it_is() {
     }
     assert_eq!(env.ask("find --key ORDER-471").await.code, 1);
 
+    // The rest reads the data folder.
+    if deployment == Deployment::Replicas {
+        return;
+    }
     env.bridge.stop().await;
     let data = env.installation.data_dir();
     let path = data.to_str().unwrap();
@@ -80,9 +89,9 @@ async fn i30_a_message_is_found_by_its_key_and_its_payload_wherever_it_is() {
     assert!(offline.out.contains(&gap), "{}", offline.all());
     assert!(offline.out.contains("the search is not complete"));
 }
+in_both_deployments!(i30_a_message_is_found_by_its_key_and_its_payload_wherever_it_is);
 
-#[tokio::test]
-async fn i30_messages_that_no_binding_gets_are_found_with_the_reason() {
+async fn i30_messages_that_no_binding_gets_are_found_with_the_reason(deployment: Deployment) {
     let builder = Fixture::builder(|config| {
         let config = config
             .binding(SHORT_DEFERRAL)
@@ -92,7 +101,11 @@ async fn i30_messages_that_no_binding_gets_are_found_with_the_reason() {
         let config = config.plant("on_too_large: report");
         config.route("trail_key: order-id")
     });
-    let env = builder.with_admin().start_denying().await;
+    let env = builder
+        .with_admin()
+        .deployed(deployment)
+        .start_denying()
+        .await;
     let header = RawProperty::user("Order-Id", "A-1");
     let messages = [
         RawPublish::new("good/test", "1").with(header),
@@ -109,3 +122,4 @@ async fn i30_messages_that_no_binding_gets_are_found_with_the_reason() {
     }
     assert_eq!(env.ask("find --route all").await.code, 1);
 }
+in_both_deployments!(gate_single: i30_messages_that_no_binding_gets_are_found_with_the_reason);

@@ -74,3 +74,25 @@ async fn commands_reach_a_bridge_without_a_listener_also_in_a_deep_folder() {
     let actions = json(file, "actions").await.to_string();
     assert!(actions.contains("sudo by alice"), "{actions}");
 }
+
+#[tokio::test]
+async fn a_reload_of_a_configuration_in_a_variable_says_that_it_needs_a_restart() {
+    let broker = Mosquitto::start().await;
+    let config = TestConfig::between(broker.url(), broker.url()).topics(&["in/#"]);
+    let installation = Installation::new(&config.binding("add_prefix: out/"));
+    let yaml = std::fs::read_to_string(installation.config_path()).unwrap();
+    let folder = format!("data_dir: {}", installation.data_dir().display());
+    let yaml = yaml.replace("data_dir: data", &folder);
+    let with_variable = |line| {
+        let mut command = command(Path::new("env:BRIDGE_YAML"), line);
+        command.env("BRIDGE_YAML", &yaml);
+        command
+    };
+    let _bridge = with_variable("run").spawn().unwrap();
+    let said = wait_for("the bridge answers", TIMEOUT, async || {
+        let output = with_variable("reload").output().await.unwrap();
+        output.status.success().then_some(output.stdout)
+    });
+    let said = String::from_utf8(said.await).unwrap();
+    assert!(said.contains("its variables, so restart it"), "{said}");
+}

@@ -1,5 +1,7 @@
 //! Commands for single waiting messages, and `mqtt-bridge tap`.
 
+use bridge_system_tests::deployment::Deployment;
+use bridge_system_tests::in_both_deployments;
 use bridge_testkit::{RawPublish, wait_for};
 
 use crate::fixture::{Fixture, GRANTING, TIMEOUT, assert_says, run};
@@ -13,26 +15,29 @@ async fn entry(env: &Fixture, topic: &str) -> String {
     .await
 }
 
-#[tokio::test]
-async fn a_waiting_message_is_found_shown_tried_and_given_up() {
-    let mut env = Fixture::denying().await;
+async fn a_waiting_message_is_found_shown_tried_and_given_up(deployment: Deployment) {
+    let mut env = Fixture::denying_in(deployment).await;
     env.destination.stop().await;
     let messages = ["good/1", "good/2"].map(|topic| RawPublish::new(topic, "21.5"));
     env.publish(messages).await;
     let one = entry(&env, "good/1").await;
-    let found = env.ask("find good/#").await;
-    let lines: Vec<&str> = found.out.lines().collect();
-    assert!(
-        lines[1].contains("queued, the next one to be sent; destination cloud"),
-        "{}",
-        found.out
-    );
-    assert!(
-        lines[2].contains("queued behind 1 other; destination cloud"),
-        "{}",
-        found.out
-    );
-    assert_says(&found.out, &["Connection refused"]);
+    entry(&env, "good/2").await;
+    // With a shared queue, a search says at which replica a message waits, but not behind how many.
+    let places = match deployment {
+        Deployment::Single => [
+            "queued, the next one to be sent; ",
+            "queued behind 1 other; ",
+        ],
+        Deployment::Replicas => ["queued at replica replica-"; 2],
+    };
+    let found = wait_for("the search names the obstacle", TIMEOUT, async || {
+        Some(env.ask("find good/#").await.out)
+            .filter(|it| it.matches("Connection refused").count() == 2)
+    })
+    .await;
+    for (line, place) in found.lines().skip(1).zip(places) {
+        assert_says(line, &[place, "; destination cloud"]);
+    }
     let status = env.ask("status").await;
     assert_says(
         &status.out,
@@ -58,6 +63,9 @@ async fn a_waiting_message_is_found_shown_tried_and_given_up() {
     assert_says(&letter.out, &["given_up_by_operator"]);
 
     // When the bridge does not run, `mqtt-bridge find` reads the data folder.
+    if deployment == Deployment::Replicas {
+        return;
+    }
     env.bridge.stop().await;
     let config = env.installation.config_path();
     let find = ["find", "good/+", "--config", config.to_str().unwrap()];
@@ -68,10 +76,10 @@ async fn a_waiting_message_is_found_shown_tried_and_given_up() {
     assert_says(&offline.out, &["queued, the next one to be sent\n"]);
     assert_says(&offline.out, &["given_up_by_operator"]);
 }
+in_both_deployments!(a_waiting_message_is_found_shown_tried_and_given_up);
 
-#[tokio::test]
-async fn a_redriven_message_says_behind_what_it_waits() {
-    let env = Fixture::denying().await;
+async fn a_redriven_message_says_behind_what_it_waits(deployment: Deployment) {
+    let env = Fixture::denying_in(deployment).await;
     let ids = env.refused(&["bad/1"]).await;
     let pause = "bindings pause all/out";
     assert_eq!(env.ask(pause).await.code, 0);
@@ -87,6 +95,7 @@ async fn a_redriven_message_says_behind_what_it_waits() {
     })
     .await;
 }
+in_both_deployments!(gate_single: a_redriven_message_says_behind_what_it_waits);
 
 #[tokio::test]
 async fn messages_are_seen_while_they_pass() {

@@ -328,6 +328,8 @@ async fn a_delete_that_cannot_decide_about_a_message_is_no_success() {
         let said = env.ask(&words).await;
         assert_says(&said.all(), &["exit 1", failure]);
     }
+    let jobs = env.run("jobs show").await;
+    assert_eq!(jobs.matches(" incomplete ").count(), 2, "{jobs}");
 }
 
 #[tokio::test]

@@ -1,5 +1,7 @@
 //! `resend`: originals go through the present steps to one binding.
 
+use bridge_system_tests::deployment::Deployment;
+use bridge_system_tests::in_both_deployments;
 use bridge_testkit::systems::HttpApp;
 use bridge_testkit::{
     BindingLedger, MessageCollector, Mosquitto, RawClient, RawPublish, TestConfig, numbered,
@@ -93,17 +95,18 @@ routes:
     assert_says(&bridge.run("actions").await, &["resend"]);
 }
 
-#[tokio::test]
-async fn status_counts_dead_letters_by_reason_and_forgets_a_reason_that_has_none_left() {
+async fn status_counts_dead_letters_by_reason_and_forgets_a_reason_that_has_none_left(
+    deployment: Deployment,
+) {
     let destination = Mosquitto::builder()
         .acl("topic readwrite big/#\n")
         .config_line("max_packet_size 200");
-    let env = Fixture::to(destination, |config| {
+    let builder = Fixture::builder(|config| {
         config
             .route("steps: [{ transform: '.text' }]")
             .binding(SHORT_DEFERRAL)
-    })
-    .await;
+    });
+    let env = builder.deployed(deployment).to(destination).await;
     let large = format!(r#"{{"text":"{}"}}"#, "x".repeat(300));
     let kinds = [
         (12, "denied/1", r#"{"text":"a"}"#),
@@ -117,15 +120,18 @@ async fn status_counts_dead_letters_by_reason_and_forgets_a_reason_that_has_none
     env.until("all are dead letters", |it| it.dead_letters == 20)
         .await;
     let status = env.ask("status").await.out;
-    assert_says(
-        &status,
-        &[
-            "12 not_authorized",
-            "6 packet_too_large",
-            "2 step_failed",
-            "denied/1",
-        ],
-    );
+    let status = status.split_whitespace().collect::<Vec<_>>().join(" ");
+    for (count, reason) in [
+        (12, "not_authorized"),
+        (6, "packet_too_large"),
+        (2, "step_failed"),
+    ] {
+        assert_says(&status, &[&format!("{count} all/out {reason}"), "denied/1"]);
+        // The condition covers only the dead letters of one replica.
+        if deployment == Deployment::Single {
+            assert_says(&status, &[&format!("{count} {reason}")]);
+        }
+    }
     let redriven = env
         .run("dead-letters redrive --reason packet_too_large --dry-run")
         .await;
@@ -138,6 +144,7 @@ async fn status_counts_dead_letters_by_reason_and_forgets_a_reason_that_has_none
     })
     .await;
 }
+in_both_deployments!(gate_single: status_counts_dead_letters_by_reason_and_forgets_a_reason_that_has_none_left);
 
 #[tokio::test]
 async fn a_resend_to_a_new_binding_reaches_no_other_binding() {
@@ -286,9 +293,8 @@ async fn a_dead_letter_that_was_redriven_twice_still_has_its_original() {
     );
 }
 
-#[tokio::test]
-async fn a_resend_that_selects_nothing_or_is_not_confirmed_is_no_success() {
-    let env = Fixture::start(|config| config.top(ARCHIVE)).await;
+async fn a_resend_that_selects_nothing_or_is_not_confirmed_is_no_success(deployment: Deployment) {
+    let env = Fixture::start_in(deployment, |config| config.top(ARCHIVE)).await;
     env.publish([order(4711, 90), order(47110, 90)]).await;
     env.drained(2).await;
     for (selection, expected) in [
@@ -302,6 +308,7 @@ async fn a_resend_that_selects_nothing_or_is_not_confirmed_is_no_success() {
     }
     assert_eq!(env.drained(2).await.delivered, 2);
 }
+in_both_deployments!(gate_single: a_resend_that_selects_nothing_or_is_not_confirmed_is_no_success);
 
 #[tokio::test]
 async fn a_resend_replaces_no_value_that_its_binding_has_never_seen() {

@@ -1,5 +1,7 @@
 //! An operator sees what was sent, and knows what sending it again will do.
 
+use bridge_system_tests::deployment::Deployment;
+use bridge_system_tests::in_both_deployments;
 use bridge_testkit::{Mosquitto, RawPublish, TestConfig};
 use tokio::runtime::Handle;
 use tokio::task::block_in_place;
@@ -42,10 +44,13 @@ async fn find_shows_what_was_sent_until_the_steps_change_and_then_says_so() {
     assert!(!found.contains("sent: {"), "{found}");
 }
 
-#[tokio::test]
-async fn each_part_of_a_split_is_shown_with_its_own_payload_also_while_it_waits() {
-    let mut env =
-        Fixture::start(|it| it.top(ARCHIVE).route("steps: [{ split: '.items[]' }]")).await;
+async fn each_part_of_a_split_is_shown_with_its_own_payload_also_while_it_waits(
+    deployment: Deployment,
+) {
+    let mut env = Fixture::start_in(deployment, |it| {
+        it.top(ARCHIVE).route("steps: [{ split: '.items[]' }]")
+    })
+    .await;
     env.destination.stop().await;
     env.publish([RawPublish::new("orders", r#"{"items":[{"a":1},{"b":2}]}"#)])
         .await;
@@ -56,6 +61,7 @@ async fn each_part_of_a_split_is_shown_with_its_own_payload_also_while_it_waits(
         &[r#"to send: {"a":1}"#, r#"to send: {"b":2}"#, "(all~out~"],
     );
 }
+in_both_deployments!(gate_single: each_part_of_a_split_is_shown_with_its_own_payload_also_while_it_waits);
 
 #[tokio::test]
 async fn nothing_is_sent_again_while_a_corrected_step_is_only_in_the_file() {
@@ -119,9 +125,8 @@ async fn messages_that_arrive_during_the_confirmation_prompt_are_not_resent() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn messages_delivered_during_the_confirmation_prompt_are_not_resent() {
-    let env = Fixture::start(|config| config.top(ARCHIVE)).await;
+async fn messages_delivered_during_the_confirmation_prompt_are_not_resent(deployment: Deployment) {
+    let env = Fixture::start_in(deployment, |config| config.top(ARCHIVE)).await;
     env.publish([order(1, 90)]).await;
     env.drained(1).await;
     env.run("bindings pause all/out").await;
@@ -141,6 +146,7 @@ async fn messages_delivered_during_the_confirmation_prompt_are_not_resent() {
     });
     assert_says(&shown, &["Send 1 message to", "1 of 1 resent"]);
 }
+in_both_deployments!(gate_single: messages_delivered_during_the_confirmation_prompt_are_not_resent);
 
 #[tokio::test]
 async fn a_resend_of_a_period_that_the_archive_does_not_cover_is_no_success() {

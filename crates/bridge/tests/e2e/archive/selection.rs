@@ -1,5 +1,7 @@
 //! The same options choose the same messages in every command.
 
+use bridge_system_tests::deployment::Deployment;
+use bridge_system_tests::in_both_deployments;
 use bridge_testkit::{Mosquitto, RawPublish};
 use serde_json::Value;
 
@@ -16,16 +18,15 @@ fn ids(list: &Value, field: &str) -> Vec<String> {
     ids
 }
 
-#[tokio::test]
-async fn find_list_redrive_resend_and_delete_choose_the_same_dead_letters() {
+async fn find_list_redrive_resend_and_delete_choose_the_same_dead_letters(deployment: Deployment) {
     let destination = Mosquitto::builder()
         .acl("topic readwrite big/#\n")
         .config_line("max_packet_size 200");
-    let env = Fixture::to(destination, |config| {
+    let builder = Fixture::builder(|config| {
         let config = config.top(ARCHIVE).route("trail_key: .order");
         config.binding(SHORT_DEFERRAL)
-    })
-    .await;
+    });
+    let env = builder.deployed(deployment).to(destination).await;
     let order = |topic, number: u32, length| {
         let note = "x".repeat(length);
         RawPublish::new(topic, format!(r#"{{"order":{number},"note":"{note}"}}"#))
@@ -35,8 +36,11 @@ async fn find_list_redrive_resend_and_delete_choose_the_same_dead_letters() {
         ("big/b", 4712, 300),
         ("denied/a", 4713, 1),
     ];
-    env.publish(refused.map(|(topic, number, length)| order(topic, number, length)))
-        .await;
+    for (count, (topic, number, length)) in (1..).zip(refused) {
+        env.publish([order(topic, number, length)]).await;
+        env.until("it is refused", |it| it.dead_letters == count)
+            .await;
+    }
     env.publish([order("big/a", 9, 1)]).await;
     env.until("three are refused", |it| {
         it.dead_letters == 3 && it.delivered == 1
@@ -102,6 +106,7 @@ async fn find_list_redrive_resend_and_delete_choose_the_same_dead_letters() {
         assert_says(&said.all(), &["the expression fails on 3 dead letters"]);
     }
 }
+in_both_deployments!(gate_single: find_list_redrive_resend_and_delete_choose_the_same_dead_letters);
 
 #[tokio::test]
 async fn a_local_time_is_read_and_shown_in_the_zone_of_the_user() {

@@ -1,14 +1,47 @@
 //! Exporting and importing dead letters.
 
+use bridge_system_tests::deployment::Deployment;
+use bridge_system_tests::in_both_deployments;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpStream;
 
 use crate::fixture::{Fixture, TIMEOUT, TOKEN, assert_says, run};
 
-#[tokio::test]
-async fn what_is_exported_is_imported_again_also_out_of_the_folder() {
-    let mut env = Fixture::denying().await;
+/// An export from the data folder has the same fields as `lines`, except those that only a running
+/// bridge knows.
+async fn assert_the_folder_has(env: &Fixture, lines: &[Value]) {
+    let data = env.installation.data_dir();
+    let data = data.to_str().unwrap();
+    let offline = run(&["dead-letters", "export", "--data-dir", data], &[], b"").await;
+    assert_eq!(offline.code, 0, "{}", offline.all());
+    let offline: Vec<Value> = offline
+        .out
+        .lines()
+        .map(|line| serde_json::from_str(line).unwrap())
+        .collect();
+    let mut known = lines.to_vec();
+    for line in &mut known {
+        line.as_object_mut().unwrap().remove("configured");
+        line.as_object_mut().unwrap().remove("destination_topic");
+    }
+    assert_eq!(offline, known);
+    for what in ["id", "message_id"].map(|it| lines[2][it].as_str().unwrap()) {
+        let shown = run(
+            &["dead-letters", "show", "--data-dir", data, "--raw", what],
+            &[],
+            b"",
+        )
+        .await;
+        assert_eq!(shown.out, "21.5", "{}", shown.all());
+    }
+    let redriven = run(&["dead-letters", "redrive", data, "--yes"], &[], b"").await;
+    assert_eq!(redriven.code, 2);
+    assert_says(&redriven.err, &["use --offline"]);
+}
+
+async fn what_is_exported_is_imported_again_also_out_of_the_folder(deployment: Deployment) {
+    let mut env = Fixture::denying_in(deployment).await;
     let ids = env.refused(&["bad/1", "bad/2", "bad/3"]).await;
     let folder = tempfile::tempdir().unwrap();
     let file = format!("{}/out.ndjson", folder.path().display());
@@ -28,35 +61,9 @@ async fn what_is_exported_is_imported_again_also_out_of_the_folder() {
         .await;
     assert_eq!(again.code, 2, "a file is not replaced: {}", again.all());
 
-    // An export from the data folder has the same fields, except those that only a running bridge
-    // knows.
-    let data = env.installation.data_dir();
-    let data = data.to_str().unwrap();
-    let offline = run(&["dead-letters", "export", "--data-dir", data], &[], b"").await;
-    assert_eq!(offline.code, 0, "{}", offline.all());
-    let offline: Vec<Value> = offline
-        .out
-        .lines()
-        .map(|line| serde_json::from_str(line).unwrap())
-        .collect();
-    let mut known = lines.clone();
-    for line in &mut known {
-        line.as_object_mut().unwrap().remove("configured");
-        line.as_object_mut().unwrap().remove("destination_topic");
+    if deployment == Deployment::Single {
+        assert_the_folder_has(&env, &lines).await;
     }
-    assert_eq!(offline, known);
-    for what in [&ids[0], lines[2]["message_id"].as_str().unwrap()] {
-        let shown = run(
-            &["dead-letters", "show", "--data-dir", data, "--raw", what],
-            &[],
-            b"",
-        )
-        .await;
-        assert_eq!(shown.out, "21.5", "{}", shown.all());
-    }
-    let redriven = run(&["dead-letters", "redrive", data, "--yes"], &[], b"").await;
-    assert_eq!(redriven.code, 2);
-    assert_says(&redriven.err, &["use --offline"]);
 
     let deleted = env.ask("delete --state dead_letter --yes").await;
     assert_says(&deleted.out, &["3 of 3 deleted"]);
@@ -108,6 +115,7 @@ async fn what_is_exported_is_imported_again_also_out_of_the_folder() {
     assert_eq!(imported.code, 1, "{}", imported.all());
     env.bridge.stop().await;
 }
+in_both_deployments!(gate_single: what_is_exported_is_imported_again_also_out_of_the_folder);
 
 #[tokio::test]
 async fn an_import_waits_for_the_end_of_another_one() {

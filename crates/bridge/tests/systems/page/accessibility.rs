@@ -1,5 +1,7 @@
 //! Accessibility: names for screen readers, contrast, and narrow windows.
 
+use bridge_system_tests::deployment::Deployment;
+use bridge_system_tests::in_both_deployments;
 use bridge_testkit::RawPublish;
 use bridge_testkit::browser::Scheme;
 use serde_json::{Value, json};
@@ -101,10 +103,10 @@ async fn checked(page: &PageDriver, view: &str) {
     browser.look(Scheme::Light, 1280, 900).await;
 }
 
-#[tokio::test]
-#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
-async fn every_view_has_names_contrast_and_structure_and_fits_a_narrow_window() {
-    let mut fixture = PageFixture::start().await;
+async fn every_view_has_names_contrast_and_structure_and_fits_a_narrow_window(
+    deployment: Deployment,
+) {
+    let mut fixture = PageFixture::start(deployment).await;
     let long = format!("sensors/{}", "very-long-name".repeat(20));
     fixture
         .publish([
@@ -126,8 +128,9 @@ async fn every_view_has_names_contrast_and_structure_and_fits_a_narrow_window() 
     checked(&page, "overview with a critical condition").await;
     page.go("#/tail").await;
     page.browser.sees("Listening").await;
+    // The tail shows the messages of one process, so each replica gets one.
     fixture
-        .publish([RawPublish::new("sensors/line-1/speed", "1")])
+        .publish([(); 3].map(|()| RawPublish::new("sensors/line-1/speed", "1")))
         .await;
     page.browser.sees("sensors/line-1/speed").await;
     checked(&page, "live tail").await;
@@ -161,3 +164,7 @@ async fn every_view_has_names_contrast_and_structure_and_fits_a_narrow_window() 
     page.browser.sees("1 deferred").await;
     checked(&page, "results").await;
 }
+in_both_deployments!(
+    #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
+    every_view_has_names_contrast_and_structure_and_fits_a_narrow_window
+);

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use bridge_system_tests::deployment::Deployment;
+use bridge_system_tests::in_both_deployments;
 use bridge_testkit::RawPublish;
 use serde_json::json;
 use tokio::time::sleep;
@@ -19,10 +21,8 @@ async fn guess(fixture: &PageFixture) {
     }
 }
 
-#[tokio::test]
-#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
-async fn the_page_logs_in_while_wrong_tokens_come_from_its_address() {
-    let fixture = PageFixture::start().await;
+async fn the_page_logs_in_while_wrong_tokens_come_from_its_address(deployment: Deployment) {
+    let fixture = PageFixture::start(deployment).await;
     let page = PageDriver::at(&fixture).await;
     let browser = &page.browser;
     page.log_in("wrong-0123456789abcdef").await;
@@ -36,11 +36,13 @@ async fn the_page_logs_in_while_wrong_tokens_come_from_its_address() {
         () = guess(&fixture) => {}
     }
 }
+in_both_deployments!(
+    #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
+    the_page_logs_in_while_wrong_tokens_come_from_its_address
+);
 
-#[tokio::test]
-#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
-async fn an_expired_login_asks_for_the_token_and_returns_to_the_same_view() {
-    let fixture = PageFixture::start().await;
+async fn an_expired_login_asks_for_the_token_and_returns_to_the_same_view(deployment: Deployment) {
+    let fixture = PageFixture::start(deployment).await;
     let page = PageDriver::logged_in(&fixture).await;
     page.go("#/dead-letters?search=sensors/kiln").await;
     page.browser.sees("No dead letter matches.").await;
@@ -55,11 +57,15 @@ async fn an_expired_login_asks_for_the_token_and_returns_to_the_same_view() {
             .ends_with("#/dead-letters?search=sensors/kiln")
     );
 }
+in_both_deployments!(
+    #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
+    an_expired_login_asks_for_the_token_and_returns_to_the_same_view
+);
 
 #[tokio::test]
 #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
 async fn the_page_shows_when_the_bridge_stops_answering_and_when_it_is_back() {
-    let mut fixture = PageFixture::start().await;
+    let mut fixture = PageFixture::start(Deployment::Single).await;
     let page = PageDriver::logged_in(&fixture).await;
     fixture.bridge.kill().await;
     page.browser.sees("The bridge does not answer.").await;
@@ -84,10 +90,8 @@ async fn the_page_shows_when_the_bridge_stops_answering_and_when_it_is_back() {
     );
 }
 
-#[tokio::test]
-#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
-async fn a_disconnected_session_is_shown_as_a_problem() {
-    let mut fixture = PageFixture::start().await;
+async fn a_disconnected_session_is_shown_as_a_problem(deployment: Deployment) {
+    let mut fixture = PageFixture::start(deployment).await;
     fixture.historian.stop().await;
     let page = PageDriver::logged_in(&fixture).await;
     page.sees_condition("destination_down", "historian").await;
@@ -95,11 +99,15 @@ async fn a_disconnected_session_is_shown_as_a_problem() {
     fixture.historian.restart().await;
     page.browser.sees("All is well.").await;
 }
+in_both_deployments!(
+    #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
+    a_disconnected_session_is_shown_as_a_problem
+);
 
 #[tokio::test]
 #[ignore = "long suite: it depends on the time that the page takes to notice a hang"]
 async fn i32_the_page_of_a_bridge_that_hangs_does_not_say_that_all_is_well() {
-    let fixture = PageFixture::start().await;
+    let fixture = PageFixture::start(Deployment::Single).await;
     let page = PageDriver::logged_in(&fixture).await;
     page.browser.sees("All is well.").await;
     fixture.bridge.pause();
@@ -151,10 +159,8 @@ const HELD: &str = "const ask = window.fetch; \
       return ask(path, options); \
     }";
 
-#[tokio::test]
-#[ignore = "long suite: it waits 4 s for a request that must not come"]
-async fn a_list_that_is_slow_to_come_is_asked_for_once() {
-    let fixture = PageFixture::start().await;
+async fn a_list_that_is_slow_to_come_is_asked_for_once(deployment: Deployment) {
+    let fixture = PageFixture::start(deployment).await;
     fixture
         .publish([RawPublish::new("sensors/kiln", "1")])
         .await;
@@ -178,3 +184,7 @@ async fn a_list_that_is_slow_to_come_is_asked_for_once() {
         .await;
     browser.sees("The list has changed: load it again").await;
 }
+in_both_deployments!(
+    #[ignore = "long suite: it waits 4 s for a request that must not come"]
+    a_list_that_is_slow_to_come_is_asked_for_once
+);

@@ -1,5 +1,7 @@
 //! The number of dead letters when the bridge has not counted all of them.
 
+use bridge_system_tests::deployment::Deployment;
+use bridge_system_tests::in_both_deployments;
 use bridge_testkit::RawPublish;
 use serde_json::json;
 
@@ -16,10 +18,8 @@ const CUT_OFF: &str = "const ask = window.fetch; \
       return Response.json({ ...page, total: 1, total_is_exact: false }); \
     }";
 
-#[tokio::test]
-#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
-async fn an_incomplete_count_is_marked_and_completed_on_request() {
-    let fixture = PageFixture::start().await;
+async fn an_incomplete_count_is_marked_and_completed_on_request(deployment: Deployment) {
+    let fixture = PageFixture::start(deployment).await;
     let denied = ["1", "2", "3"].map(|text| RawPublish::new("sensors/boiler", text));
     fixture.publish(denied).await;
     fixture.dead_letters(3).await;
@@ -39,3 +39,7 @@ async fn an_incomplete_count_is_marked_and_completed_on_request() {
     }
     assert_eq!(page.violations().await, Vec::<String>::new());
 }
+in_both_deployments!(
+    #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
+    an_incomplete_count_is_marked_and_completed_on_request
+);

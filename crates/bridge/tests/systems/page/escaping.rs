@@ -1,5 +1,7 @@
 //! Topics, payloads and properties come from other people. The page must show them as plain text.
 
+use bridge_system_tests::deployment::Deployment;
+use bridge_system_tests::in_both_deployments;
 use bridge_testkit::{RawProperty, RawPublish, wait_for};
 use serde_json::json;
 
@@ -15,9 +17,8 @@ const OWN: &str = "document.querySelectorAll('img').length === 1 \
     && !document.querySelector('iframe, object, embed, svg[onload], [onerror], [onload]') \
     && !document.title.includes('taken')";
 
-#[tokio::test]
-async fn a_topic_and_a_payload_that_are_markup_stay_text() {
-    let fixture = PageFixture::start().await;
+async fn a_topic_and_a_payload_that_are_markup_stay_text(deployment: Deployment) {
+    let fixture = PageFixture::start(deployment).await;
     let topic = format!("sensors/{MARKUP}");
     let payload = json!({ "name": MARKUP, "text": SCRIPT }).to_string();
     let message = RawPublish::new(topic.as_str(), payload)
@@ -61,12 +62,11 @@ async fn a_topic_and_a_payload_that_are_markup_stay_text() {
     browser.sees("ff 3c 00").await;
     assert_eq!(page.violations().await, Vec::<String>::new());
 }
+in_both_deployments!(gate_single: a_topic_and_a_payload_that_are_markup_stay_text);
 
 /// The content security policy protects the page even if its own code has a mistake.
-#[tokio::test]
-#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
-async fn the_browser_refuses_markup_of_strings_and_code_from_elsewhere() {
-    let fixture = PageFixture::start().await;
+async fn the_browser_refuses_markup_of_strings_and_code_from_elsewhere(deployment: Deployment) {
+    let fixture = PageFixture::start(deployment).await;
     let page = PageDriver::at(&fixture).await;
     let refused = page
         .browser
@@ -88,3 +88,7 @@ async fn the_browser_refuses_markup_of_strings_and_code_from_elsewhere() {
     })
     .await;
 }
+in_both_deployments!(
+    #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
+    the_browser_refuses_markup_of_strings_and_code_from_elsewhere
+);

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use bridge_system_tests::deployment::{Deployment, Peers};
 use bridge_testkit::http::{self, Response};
 use bridge_testkit::{
     BridgeProcess, ClientOptions, Installation, Mosquitto, PortLease, RawClient, RawPublish,
@@ -30,13 +31,16 @@ pub(crate) struct PageFixture {
     pub(crate) plant: Mosquitto,
     pub(crate) cloud: Mosquitto,
     pub(crate) historian: Mosquitto,
+    /// The first process of the bridge.
     pub(crate) bridge: BridgeProcess,
+    pub(crate) peers: Peers,
     admin: PortLease,
     pub(crate) installation: Installation,
 }
 
 /// The parts of the configuration that a test can change.
 pub(crate) struct FixtureOptions<'a> {
+    pub(crate) deployment: Deployment,
     /// More fields of the binding to the cloud. Each field begins with a comma.
     pub(crate) cloud: &'a str,
     /// The back-off of all sessions.
@@ -48,6 +52,7 @@ pub(crate) struct FixtureOptions<'a> {
 impl Default for FixtureOptions<'_> {
     fn default() -> Self {
         Self {
+            deployment: Deployment::Single,
             cloud: "",
             reconnect: "{ min: 20ms, max: 200ms }",
             routes: "",
@@ -56,13 +61,14 @@ impl Default for FixtureOptions<'_> {
 }
 
 impl PageFixture {
-    pub(crate) async fn start() -> Self {
-        Self::with_cloud("").await
+    pub(crate) async fn start(deployment: Deployment) -> Self {
+        Self::with_cloud(deployment, "").await
     }
 
     /// Adds more fields to the binding to the cloud. Each field begins with a comma.
-    pub(crate) async fn with_cloud(cloud: &str) -> Self {
+    pub(crate) async fn with_cloud(deployment: Deployment, cloud: &str) -> Self {
         Self::with(FixtureOptions {
+            deployment,
             cloud,
             ..FixtureOptions::default()
         })
@@ -71,6 +77,7 @@ impl PageFixture {
 
     pub(crate) async fn with(options: FixtureOptions<'_>) -> Self {
         let FixtureOptions {
+            deployment,
             cloud: more,
             reconnect,
             routes,
@@ -125,16 +132,18 @@ routes:
         ] {
             std::fs::write(config.with_file_name(file), token).unwrap();
         }
-        let bridge = installation
+        let process = installation
             .bridge(crate::PROGRAM)
-            .env("ADMIN_TOKEN", TOKEN)
-            .start()
+            .env("ADMIN_TOKEN", TOKEN);
+        let (bridge, peers) = deployment
+            .start(&installation, process, (admin.port(), TOKEN))
             .await;
         let fixture = Self {
             plant,
             cloud,
             historian,
             bridge,
+            peers,
             admin,
             installation,
         };
@@ -204,8 +213,10 @@ routes:
     /// Waits until the bridge has `count` dead letters.
     pub(crate) async fn dead_letters(&self, count: u64) {
         wait_for("the dead letters", TIMEOUT, async || {
-            let metrics = self.bridge.metrics().await;
-            let there = metrics.whole("bridge_dead_letters", &[]);
+            let there = self
+                .peers
+                .metric(&self.bridge, "bridge_dead_letters", &[])
+                .await;
             (there == Some(count)).then_some(())
         })
         .await;

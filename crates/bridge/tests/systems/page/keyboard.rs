@@ -1,5 +1,7 @@
 //! Using the page without a mouse.
 
+use bridge_system_tests::deployment::Deployment;
+use bridge_system_tests::in_both_deployments;
 use bridge_testkit::RawPublish;
 use bridge_testkit::browser::{ENTER, ESCAPE, SHIFT_TAB, SPACE, TAB};
 
@@ -29,10 +31,8 @@ async fn reach(page: &PageDriver, key: &str, name: &str) {
     panic!("{name:?} is not reached; on the way were {passed:?}");
 }
 
-#[tokio::test]
-#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
-async fn an_incident_can_be_resolved_with_the_keyboard_alone() {
-    let fixture = PageFixture::start().await;
+async fn an_incident_can_be_resolved_with_the_keyboard_alone(deployment: Deployment) {
+    let fixture = PageFixture::start(deployment).await;
     fixture
         .publish([
             RawPublish::new("sensors/boiler", "1"),
@@ -100,11 +100,13 @@ async fn an_incident_can_be_resolved_with_the_keyboard_alone() {
     browser.press(ENTER).await;
     browser.sees("You have logged out.").await;
 }
+in_both_deployments!(
+    #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
+    an_incident_can_be_resolved_with_the_keyboard_alone
+);
 
-#[tokio::test]
-#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
-async fn the_focus_stays_when_an_ended_condition_leaves_the_list() {
-    let mut fixture = PageFixture::start().await;
+async fn the_focus_stays_when_an_ended_condition_leaves_the_list(deployment: Deployment) {
+    let mut fixture = PageFixture::start(deployment).await;
     fixture
         .publish([RawPublish::new("sensors/kiln", "1")])
         .await;
@@ -118,3 +120,7 @@ async fn the_focus_stays_when_an_ended_condition_leaves_the_list() {
     page.sees_no_condition("destination_down").await;
     assert_eq!(page.focused().await, "Show dead letters");
 }
+in_both_deployments!(
+    #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
+    the_focus_stays_when_an_ended_condition_leaves_the_list
+);

@@ -2,6 +2,8 @@
 
 use std::fmt::Write as _;
 
+use bridge_system_tests::deployment::Deployment;
+use bridge_system_tests::in_both_deployments;
 use bridge_testkit::RawPublish;
 use bridge_testkit::browser::Scheme;
 use serde_json::json;
@@ -14,7 +16,11 @@ const PHONE: (u32, u32) = (390, 844);
 
 /// A bridge with `count` routes, with the two of every fixture. `session` chooses the destination of the
 /// route with a number.
-async fn fixture_with(count: usize, session: fn(usize) -> &'static str) -> PageFixture {
+async fn fixture_with(
+    deployment: Deployment,
+    count: usize,
+    session: fn(usize) -> &'static str,
+) -> PageFixture {
     let mut routes = String::new();
     for n in 3..=count {
         let from = format!("from: {{ session: plant, topics: [\"machines/{n}/#\"] }}");
@@ -22,6 +28,7 @@ async fn fixture_with(count: usize, session: fn(usize) -> &'static str) -> PageF
         writeln!(routes, "  machine-{n}: {{ {from}, {to} }}").unwrap();
     }
     PageFixture::with(FixtureOptions {
+        deployment,
         routes: &routes,
         ..FixtureOptions::default()
     })
@@ -49,10 +56,10 @@ async fn fits_a_phone(page: &PageDriver) {
     );
 }
 
-#[tokio::test]
-#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
-async fn one_destination_of_40_routes_is_one_entry_on_the_first_screen_of_a_phone() {
-    let mut fixture = fixture_with(40, |_| "historian").await;
+async fn one_destination_of_40_routes_is_one_entry_on_the_first_screen_of_a_phone(
+    deployment: Deployment,
+) {
+    let mut fixture = fixture_with(deployment, 40, |_| "historian").await;
     let page = PageDriver::logged_in(&fixture).await;
     let browser = &page.browser;
     browser.sees("All is well.").await;
@@ -79,11 +86,18 @@ async fn one_destination_of_40_routes_is_one_entry_on_the_first_screen_of_a_phon
     assert!(number(&page, end).await < f64::from(PHONE.1));
     assert_eq!(page.violations().await, Vec::<String>::new());
 }
+in_both_deployments!(
+    #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
+    one_destination_of_40_routes_is_one_entry_on_the_first_screen_of_a_phone
+);
 
 #[tokio::test]
 #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
 async fn with_1000_routes_the_page_stays_small_and_a_refresh_keeps_what_the_user_has_chosen() {
-    let mut fixture = fixture_with(1_000, |n| if n % 4 == 0 { "historian" } else { "cloud" }).await;
+    let mut fixture = fixture_with(Deployment::Single, 1_000, |n| {
+        if n % 4 == 0 { "historian" } else { "cloud" }
+    })
+    .await;
     fixture.historian.stop().await;
     let page = PageDriver::logged_in(&fixture).await;
     let browser = &page.browser;

@@ -1,15 +1,17 @@
 //! Pausing a binding, sending a test message, and redriving very many dead letters.
 
-use bridge_testkit::{RawPublish, wait_for};
+use bridge_system_tests::deployment::Deployment;
+use bridge_system_tests::in_both_deployments;
+use bridge_testkit::{BridgeProcess, RawPublish, wait_for};
 use serde_json::json;
 
 use crate::page::driver::PageDriver;
 use crate::page::fixture::{FixtureOptions, PageFixture, TIMEOUT, subscriber, until_topic};
 
-#[tokio::test]
-#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
-async fn a_binding_is_paused_and_resumed_and_a_test_message_tells_what_became_of_it() {
-    let fixture = PageFixture::start().await;
+async fn a_binding_is_paused_and_resumed_and_a_test_message_tells_what_became_of_it(
+    deployment: Deployment,
+) {
+    let fixture = PageFixture::start(deployment).await;
     let mut at_historian = subscriber(&fixture.historian).await;
     let page = PageDriver::logged_in(&fixture).await;
     let browser = &page.browser;
@@ -54,15 +56,18 @@ async fn a_binding_is_paused_and_resumed_and_a_test_message_tells_what_became_of
         own("sensors/line-1/speed", "1"),
         own("sensors/boiler", "<b>test</b>"),
     ];
-    assert_eq!(came, expected);
+    deployment.assert_arrived(came, expected.into());
     assert_eq!(page.violations().await, Vec::<String>::new());
 }
+in_both_deployments!(
+    #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
+    a_binding_is_paused_and_resumed_and_a_test_message_tells_what_became_of_it
+);
 
-#[tokio::test]
-#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
-async fn a_large_selection_becomes_a_job_that_shows_its_progress() {
+async fn a_large_selection_becomes_a_job_that_shows_its_progress(deployment: Deployment) {
     // A part of a burst goes through the queue, and is deferred first.
-    let fixture = PageFixture::with_cloud(", deferred: { window: 1s, retry_interval: 1s }").await;
+    let fixture =
+        PageFixture::with_cloud(deployment, ", deferred: { window: 1s, retry_interval: 1s }").await;
     let mut at_cloud = subscriber(&fixture.cloud).await;
     let numbers = 0..1_200_u32;
     let denied = numbers.map(|n| RawPublish::new("sensors/boiler", n.to_string()));
@@ -93,19 +98,17 @@ async fn a_large_selection_becomes_a_job_that_shows_its_progress() {
     browser.sees("checked 1,200 of 1,200, 1,200 match").await;
     fixture.dead_letters(0).await;
     let came = at_cloud.collect(1_200, TIMEOUT).await.unwrap();
-    let texts: Vec<_> = came
-        .iter()
-        .map(|message| message.text().to_owned())
-        .collect();
-    let expected: Vec<_> = (0..1_200_u32).map(|n| n.to_string()).collect();
-    assert_eq!(texts, expected);
+    let numbers = came.iter().map(|it| it.text().parse().unwrap());
+    deployment.assert_arrived(numbers.collect(), (0..1_200_u32).collect());
 }
+in_both_deployments!(
+    #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
+    a_large_selection_becomes_a_job_that_shows_its_progress
+);
 
-#[tokio::test]
-#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
-async fn a_stalled_job_shows_where_and_why_until_it_continues() {
+async fn a_stalled_job_shows_where_and_why_until_it_continues(deployment: Deployment) {
     let bounds = ", queue: { max_entries: 4 }, dead_letters: { max_entries: 5 }";
-    let fixture = PageFixture::with_cloud(bounds).await;
+    let fixture = PageFixture::with_cloud(deployment, bounds).await;
     let denied = (0..5).map(|n| RawPublish::new("sensors/boiler", n.to_string()));
     fixture.publish(denied).await;
     fixture.dead_letters(5).await;
@@ -138,13 +141,16 @@ async fn a_stalled_job_shows_where_and_why_until_it_continues() {
     assert!(!browser.text().await.contains("held up"));
     fixture.dead_letters(0).await;
 }
+in_both_deployments!(
+    #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
+    a_stalled_job_shows_where_and_why_until_it_continues
+);
 
-#[tokio::test]
-#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
-async fn the_queues_of_removed_bindings_are_reassigned_and_deleted() {
+async fn the_queues_of_removed_bindings_are_reassigned_and_deleted(deployment: Deployment) {
     let routes = "  old: { from: { session: plant, topics: [old/#] }, delivery: outbox, \
                   bindings: { a: { session: cloud }, b: { session: cloud, topic: \"b/{topic}\" } } }\n";
     let fixture = PageFixture::with(FixtureOptions {
+        deployment,
         routes,
         ..FixtureOptions::default()
     })
@@ -158,14 +164,20 @@ async fn the_queues_of_removed_bindings_are_reassigned_and_deleted() {
     let page = PageDriver::logged_in(&fixture).await;
     let browser = &page.browser;
     wait_for("both queues have it", TIMEOUT, async || {
-        let metrics = fixture.bridge.metrics().await;
-        (metrics.whole("bridge_queue_depth", &[("route", "old")]) == Some(2)).then_some(())
+        let depth =
+            fixture
+                .peers
+                .metric(&fixture.bridge, "bridge_queue_depth", &[("route", "old")]);
+        (depth.await == Some(2)).then_some(())
     })
     .await;
+    fixture.installation.edit(|file| {
+        file.split("  old: ").next().unwrap().to_owned() + "removed: [old/a, old/b]\n"
+    });
     fixture
-        .installation
-        .edit(|file| file.replace(routes, "") + "removed: [old/a, old/b]\n");
-    fixture.bridge.sighup();
+        .peers
+        .with(&fixture.bridge)
+        .for_each(BridgeProcess::sighup);
     page.sees_condition("queue_orphaned", "old/a (and 1 more)")
         .await;
 
@@ -185,3 +197,7 @@ async fn the_queues_of_removed_bindings_are_reassigned_and_deleted() {
     browser.sees("All is well").await;
     assert_eq!(page.violations().await, Vec::<String>::new());
 }
+in_both_deployments!(
+    #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
+    the_queues_of_removed_bindings_are_reassigned_and_deleted
+);

@@ -1,16 +1,17 @@
 //! A typical emergency: find the missing messages, see why they were refused, and redrive them.
 
+use bridge_system_tests::deployment::Deployment;
+use bridge_system_tests::in_both_deployments;
 use bridge_testkit::RawPublish;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::page::driver::PageDriver;
 use crate::page::fixture::{PageFixture, TOKEN, TOO_LARGE, subscriber, until_topic};
 
 const READING: &str = r#"{"value":412.80,"unit":"C"}"#;
 
-#[tokio::test]
-async fn an_operator_finds_and_redrives_messages_that_an_acl_denied() {
-    let fixture = PageFixture::start().await;
+async fn an_operator_finds_and_redrives_messages_that_an_acl_denied(deployment: Deployment) {
+    let fixture = PageFixture::start(deployment).await;
     let mut at_cloud = subscriber(&fixture.cloud).await;
     let mut at_historian = subscriber(&fixture.historian).await;
     let denied = "sensors/boiler-3/temperature";
@@ -32,8 +33,20 @@ async fn an_operator_finds_and_redrives_messages_that_an_acl_denied() {
     page.fill("search", "sensors/+/temperature").await;
     page.click("button", "Search").await;
     browser.sees("3 dead letters found").await;
-    // The newest dead letter is the first one.
-    page.click("a", denied).await;
+    // The newest dead letter is the first one. Those of a group are sorted only within each replica.
+    let mut row = "//tbody/tr[1]".to_owned();
+    if deployment == Deployment::Replicas {
+        let found = fixture
+            .ask("GET", "/api/v1/dead-letters?text=412", "")
+            .await;
+        let found: Value = serde_json::from_str(&found.unwrap().body).unwrap();
+        row = format!("//tr[@data-id={}]", found["items"][0]["id"]);
+    }
+    browser
+        .find(&format!("{row}//a[.='{denied}']"))
+        .await
+        .click()
+        .await;
     browser.sees("not_authorized").await;
     browser.sees("\"value\": 412.80,\n").await;
     browser.sees("telemetry/cloud").await;
@@ -61,7 +74,9 @@ async fn an_operator_finds_and_redrives_messages_that_an_acl_denied() {
     assert_eq!(cookies[0]["sameSite"], json!("Strict"));
     assert!(!cookies[0]["value"].as_str().unwrap().contains(TOKEN));
     assert_eq!(page.violations().await, Vec::<String>::new());
-    assert!(!fixture.bridge.output().contains(TOKEN));
+    for process in fixture.peers.with(&fixture.bridge) {
+        assert!(!process.output().contains(TOKEN));
+    }
 
     // The redriven messages arrive once and in order at the cloud, and not again at the historian.
     let last = [RawPublish::new("sensors/line-1/last", "")];
@@ -72,7 +87,7 @@ async fn an_operator_finds_and_redrives_messages_that_an_acl_denied() {
     let redriven = ["1", "2", READING].map(|payload| own(&there, payload));
     let mut expected = vec![own("plants/7/sensors/line-1/speed", "8")];
     expected.extend(redriven);
-    assert_eq!(came, expected);
+    deployment.assert_arrived(came, expected);
     let came = until_topic(&mut at_historian, "sensors/line-1/last").await;
     assert_eq!(came.len(), 5, "{came:?}");
 
@@ -80,11 +95,10 @@ async fn an_operator_finds_and_redrives_messages_that_an_acl_denied() {
     browser.sees("You have logged out.").await;
     assert_eq!(browser.cookies().await.len(), 0);
 }
+in_both_deployments!(an_operator_finds_and_redrives_messages_that_an_acl_denied);
 
-#[tokio::test]
-#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
-async fn a_redrive_shows_which_entries_were_refused_again_or_already_moved() {
-    let fixture = PageFixture::start().await;
+async fn a_redrive_shows_which_entries_were_refused_again_or_already_moved(deployment: Deployment) {
+    let fixture = PageFixture::start(deployment).await;
     let denied = ["a", "b", "c"].map(|n| RawPublish::new(format!("sensors/{n}"), n.to_owned()));
     fixture.publish(denied).await;
     fixture.dead_letters(3).await;
@@ -147,11 +161,15 @@ async fn a_redrive_shows_which_entries_were_refused_again_or_already_moved() {
     page.click("button", "Close").await;
     page.browser.sees("There are no dead letters.").await;
 }
+in_both_deployments!(
+    #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
+    a_redrive_shows_which_entries_were_refused_again_or_already_moved
+);
 
-#[tokio::test]
-#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
-async fn a_message_refused_again_is_shown_with_its_reason_and_the_new_dead_letter() {
-    let fixture = PageFixture::start().await;
+async fn a_message_refused_again_is_shown_with_its_reason_and_the_new_dead_letter(
+    deployment: Deployment,
+) {
+    let fixture = PageFixture::start(deployment).await;
     let large = "long ".repeat(TOO_LARGE / 5);
     fixture
         .publish([RawPublish::new("sensors/line-1/log", large)])
@@ -182,3 +200,7 @@ async fn a_message_refused_again_is_shown_with_its_reason_and_the_new_dead_lette
     browser.sees("redriven 1 time").await;
     assert!(!browser.is("document.querySelector('dialog')").await);
 }
+in_both_deployments!(
+    #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
+    a_message_refused_again_is_shown_with_its_reason_and_the_new_dead_letter
+);

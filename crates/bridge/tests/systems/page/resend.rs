@@ -1,5 +1,7 @@
 //! From the configuration of the README: find an order by its number, correct a step, and resend it.
 
+use bridge_system_tests::deployment::Deployment;
+use bridge_system_tests::in_both_deployments;
 use bridge_system_tests::recipe::{CLOUD, PLANT, Recipe, block, next, publish, subscriber};
 use bridge_testkit::browser::ENTER;
 use bridge_testkit::{Mosquitto, PortLease};
@@ -8,9 +10,12 @@ use serde_json::json;
 use crate::PROGRAM;
 use crate::page::driver::PageDriver;
 
-#[tokio::test]
-#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
-async fn an_order_that_a_transform_spoiled_is_found_by_its_number_and_resent() {
+/// The admin token in the README.
+const TOKEN: &str = "choose-a-long-password";
+
+async fn an_order_that_a_transform_spoiled_is_found_by_its_number_and_resent(
+    deployment: Deployment,
+) {
     let cloud = Mosquitto::builder().config_line("max_packet_size 150");
     let (plant, cloud) = tokio::join!(Mosquitto::start(), cloud.start());
     let admin = PortLease::take();
@@ -22,7 +27,7 @@ async fn an_order_that_a_transform_spoiled_is_found_by_its_number_and_resent() {
     let unit = "C".repeat(200);
     let spoiling = format!("      - transform: '{{nr: .order, unit: \"{unit}\"}}'\n    bindings:");
     let text = block("README.md", "yaml").replace("    bindings:", &spoiling);
-    let recipe = Recipe::of_text(PROGRAM, text, &ports).await;
+    let recipe = Recipe::deployed(PROGRAM, text, &ports, deployment, (admin.port(), TOKEN)).await;
     let mut reader = subscriber(&cloud, "#").await;
     publish(
         &plant,
@@ -32,7 +37,7 @@ async fn an_order_that_a_transform_spoiled_is_found_by_its_number_and_resent() {
     recipe.settled("telemetry", "to-cloud", 0, 1).await;
 
     let page = PageDriver::at_url(&format!("http://127.0.0.1:{}/", admin.port())).await;
-    page.log_in("choose-a-long-password").await;
+    page.log_in(TOKEN).await;
     page.browser.sees("Routes and their bindings").await;
     page.fill("message", &format!("4711{ENTER}")).await;
     page.browser.sees(r#"{"order": 4711, "temp": 90}"#).await;
@@ -45,7 +50,7 @@ async fn an_order_that_a_transform_spoiled_is_found_by_its_number_and_resent() {
     page.click("button", "Cancel").await;
 
     recipe.installation.edit(|text| text.replace(&unit, "C"));
-    recipe.command("reload").await;
+    recipe.reload(TOKEN).await;
     page.click("button", "Send again").await;
     page.browser.sees("The steps have changed since").await;
     page.browser
@@ -73,9 +78,16 @@ async fn an_order_that_a_transform_spoiled_is_found_by_its_number_and_resent() {
     page.browser.sees("the archive was searched").await;
     assert_eq!(page.violations().await, [""; 0]);
 }
+in_both_deployments!(
+    #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
+    an_order_that_a_transform_spoiled_is_found_by_its_number_and_resent
+);
 
 /// A bridge with the file of the README and one more step, and a browser at its page.
-async fn shop(step: &str) -> (Mosquitto, Mosquitto, Recipe, PageDriver, PortLease) {
+async fn shop(
+    deployment: Deployment,
+    step: &str,
+) -> (Mosquitto, Mosquitto, Recipe, PageDriver, PortLease) {
     let (plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
     let admin = PortLease::take();
     let ports = [
@@ -85,18 +97,18 @@ async fn shop(step: &str) -> (Mosquitto, Mosquitto, Recipe, PageDriver, PortLeas
     ];
     let steps = format!("      - {step}\n    bindings:");
     let text = block("README.md", "yaml").replace("    bindings:", &steps);
-    let recipe = Recipe::of_text(PROGRAM, text, &ports).await;
+    let recipe = Recipe::deployed(PROGRAM, text, &ports, deployment, (admin.port(), TOKEN)).await;
     let page = PageDriver::at_url(&format!("http://127.0.0.1:{}/", admin.port())).await;
-    page.log_in("choose-a-long-password").await;
+    page.log_in(TOKEN).await;
     page.browser.sees("Routes and their bindings").await;
     (plant, cloud, recipe, page, admin)
 }
 
-#[tokio::test]
-#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
-async fn a_delivered_order_shows_what_was_sent_and_is_sent_again_only_with_the_corrected_step() {
+async fn a_delivered_order_shows_what_was_sent_and_is_sent_again_only_with_the_corrected_step(
+    deployment: Deployment,
+) {
     let (plant, cloud, recipe, page, _admin) =
-        shop("transform: '{order, price: (.cents / 10)}'").await;
+        shop(deployment, "transform: '{order, price: (.cents / 10)}'").await;
     let browser = &page.browser;
     let steps = "[...document.querySelectorAll('.flow .chain i')].map((it) => it.textContent)";
     browser
@@ -130,7 +142,7 @@ async fn a_delivered_order_shows_what_was_sent_and_is_sent_again_only_with_the_c
             .await
     );
 
-    recipe.command("reload").await;
+    recipe.reload(TOKEN).await;
     page.click("button", "Count again").await;
     let corrected = r#"{"order":4711,"price":12.99}"#;
     browser.sees(corrected).await;
@@ -149,11 +161,15 @@ async fn a_delivered_order_shows_what_was_sent_and_is_sent_again_only_with_the_c
     browser.sees("confirmed by its digest").await;
     assert_eq!(page.violations().await, [""; 0]);
 }
+in_both_deployments!(
+    #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
+    a_delivered_order_shows_what_was_sent_and_is_sent_again_only_with_the_corrected_step
+);
 
-#[tokio::test]
-#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
-async fn a_list_that_shows_a_part_of_a_period_counts_all_of_it_before_it_sends_only_these() {
-    let (plant, _cloud, recipe, page, _admin) = shop("transform: '{order}'").await;
+async fn a_list_that_shows_a_part_of_a_period_counts_all_of_it_before_it_sends_only_these(
+    deployment: Deployment,
+) {
+    let (plant, _cloud, recipe, page, _admin) = shop(deployment, "transform: '{order}'").await;
     let browser = &page.browser;
     let order = |number| {
         (
@@ -198,11 +214,16 @@ async fn a_list_that_shows_a_part_of_a_period_counts_all_of_it_before_it_sends_o
     recipe.settled("telemetry", "to-cloud", 241, 0).await;
     assert_eq!(page.violations().await, [""; 0]);
 }
+in_both_deployments!(
+    #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
+    a_list_that_shows_a_part_of_a_period_counts_all_of_it_before_it_sends_only_these
+);
 
 #[tokio::test]
 #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
 async fn a_curve_names_its_largest_value_and_its_first_and_last_time() {
-    let (_plant, _cloud, _recipe, page, _admin) = shop("transform: '{order}'").await;
+    let (_plant, _cloud, _recipe, page, _admin) =
+        shop(Deployment::Single, "transform: '{order}'").await;
     // The bridge has a new point only every 30 s.
     let history = "const ask = window.fetch; \
         const point = (minute, queued) => ({ at: new Date(2026, 10, 30, 3, minute).toJSON(), received: 0, delivered: 0, queued, dead_letters: 0 }); \

@@ -1,14 +1,14 @@
 //! The page shows who is logged in, and only the controls that their role may use.
 
+use bridge_system_tests::deployment::Deployment;
+use bridge_system_tests::in_both_deployments;
 use bridge_testkit::RawPublish;
 
 use crate::page::driver::PageDriver;
 use crate::page::fixture::{OPERATOR, PageFixture, READ_ONLY, TOKEN, VIEWER};
 
-#[tokio::test]
-#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
-async fn each_role_sees_its_name_and_only_the_controls_that_it_may_use() {
-    let fixture = PageFixture::start().await;
+async fn each_role_sees_its_name_and_only_the_controls_that_it_may_use(deployment: Deployment) {
+    let fixture = PageFixture::start(deployment).await;
     fixture
         .publish([RawPublish::new("sensors/refused", "top-secret")])
         .await;
@@ -44,3 +44,7 @@ async fn each_role_sees_its_name_and_only_the_controls_that_it_may_use() {
     }
     assert_eq!(page.violations().await, Vec::<String>::new());
 }
+in_both_deployments!(
+    #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
+    each_role_sees_its_name_and_only_the_controls_that_it_may_use
+);

@@ -4,6 +4,8 @@
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use bridge_system_tests::deployment::Deployment;
+use bridge_system_tests::in_both_deployments;
 use bridge_testkit::browser::ENTER;
 use bridge_testkit::{RawProperty, RawPublish, wait_for};
 use serde_json::{Value, json};
@@ -45,7 +47,7 @@ fn line(topic: &str) -> RawPublish {
 #[ignore = "long suite: it measures the time of a search"]
 async fn one_search_finds_each_of_ten_messages_with_different_outcomes() {
     let more = ", queue: { max_entries: 5, on_full: drop_newest }";
-    let mut fixture = PageFixture::with_cloud(more).await;
+    let mut fixture = PageFixture::with_cloud(Deployment::Single, more).await;
     let [pause, resume] =
         ["pause", "resume"].map(|verb| format!("/api/v1/bindings/telemetry/cloud/{verb}"));
     fixture
@@ -148,15 +150,16 @@ const UNROUTED: &str = "const ask = window.fetch; \
       return Response.json({ ...page, items, gaps: ['a file of the trail is missing'] }); \
     }";
 
-#[tokio::test]
-#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
-async fn a_message_is_found_by_its_key_and_a_gap_is_shown_beside_the_results() {
+async fn a_message_is_found_by_its_key_and_a_gap_is_shown_beside_the_results(
+    deployment: Deployment,
+) {
     let routes = "  orders:
     from: { session: plant, topics: [orders] }
     trail_key: .id
     bindings: { erp: { session: historian, topic: erp/in } }
 ";
     let fixture = PageFixture::with(FixtureOptions {
+        deployment,
         routes,
         ..FixtureOptions::default()
     })
@@ -196,3 +199,7 @@ async fn a_message_is_found_by_its_key_and_a_gap_is_shown_beside_the_results() {
     );
     assert_eq!(page.violations().await, Vec::<String>::new());
 }
+in_both_deployments!(
+    #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
+    a_message_is_found_by_its_key_and_a_gap_is_shown_beside_the_results
+);

@@ -1,5 +1,6 @@
 //! The live tail.
 
+use bridge_system_tests::deployment::Deployment;
 use bridge_testkit::{RawPublish, wait_until};
 
 use crate::page::driver::PageDriver;
@@ -23,7 +24,7 @@ async fn ended(fixture: &PageFixture, count: usize) {
 #[tokio::test]
 #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
 async fn the_tail_shows_the_messages_of_a_route_while_they_pass_and_ends_with_its_view() {
-    let fixture = PageFixture::start().await;
+    let fixture = PageFixture::start(Deployment::Single).await;
     let page = PageDriver::logged_in(&fixture).await;
     let browser = &page.browser;
     let link = "//a[@aria-label='Live tail of telemetry']";

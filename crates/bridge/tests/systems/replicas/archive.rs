@@ -138,6 +138,10 @@ async fn a_delete_is_refused_while_another_replica_resends() {
         (job["state"] != "running").then_some(job)
     });
     let job = job.await;
-    assert!(job.to_string().contains("cannot run beside"), "{job}");
+    let note = job["notes"][0].as_str().unwrap();
+    assert!(
+        note.contains("cannot run beside") && note.contains("at replica replica-1"),
+        "{job}"
+    );
     assert_eq!(job["done"], 0, "{job}");
 }

@@ -182,6 +182,16 @@ async fn i41_a_login_and_a_logout_hold_at_every_replica_and_a_login_needs_no_dat
         [200; REPLICAS]
     );
 
+    let ended = all.send("DELETE", "session", ("cookie", &second), "").await;
+    assert_eq!(ended.status, 207, "the others still accept the login");
+    assert_eq!(
+        ended.body.matches("replica-").count(),
+        REPLICAS - 1,
+        "{}",
+        ended.body
+    );
+    assert!(ended.header("set-cookie").unwrap().contains("Max-Age=0"));
+
     // A replica that starts now cannot know who has logged out.
     let replica = &mut all.group.replicas[0];
     replica.bridge.kill().await;
@@ -225,6 +235,9 @@ async fn i41_every_replica_finds_shows_and_gives_up_the_messages_of_all() {
         })
         .await;
     }
+
+    let gaps = all.get("messages?state=in_progress").await["gaps"].to_string();
+    assert_eq!(gaps.matches("replica-").count(), REPLICAS - 1, "{gaps}");
 
     // Three messages of one replica: each request reaches another replica first.
     let of_first = found.iter().filter(|it| it["replica"] == "replica-0");
@@ -378,7 +391,18 @@ async fn i41_a_replica_that_does_not_answer_is_named() {
     let job = wait_for("the job ends", TIMEOUT, async || {
         Some(group.ask(0, "GET", &path, "").await).filter(|job| job["state"] != "running")
     });
-    assert_eq!(job.await["failed"], json!({ "at_other_replica": 5 }));
+    let job = job.await;
+    assert_eq!(job["state"], "incomplete");
+    assert_eq!(job["failed"], json!({ "at_other_replica": 5 }));
+
+    let remedy = wait_for("its queue is unattended", TIMEOUT, async || {
+        let conditions = group.ask(0, "GET", "conditions", "").await;
+        let mut conditions = conditions["items"].as_array()?.iter();
+        let unattended = conditions.find(|it| it["type"] == "queue_unattended")?;
+        Some(unattended["remedy"].to_string())
+    });
+    let remedy = remedy.await;
+    assert!(!remedy.contains("volume"), "{remedy}");
 
     // The calls were withdrawn, so the replica does not carry them out later.
     group.replicas[1].bridge.resume();

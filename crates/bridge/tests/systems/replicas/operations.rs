@@ -45,7 +45,13 @@ async fn every_replica_shows_the_bindings_of_all_and_pauses_them() {
 async fn a_pause_during_an_outage_of_the_database_reaches_the_others_afterwards() {
     let mut group = Group::start(2, Reading::Shared).await;
     group.database.stop().await;
-    group.ask(0, "POST", "bindings/all/out/pause", "").await;
+    let paused = group.ask(0, "POST", "bindings/all/out/pause", "").await;
+    assert_eq!(paused["status"], 503, "{paused}");
+    let detail = paused["detail"].as_str().unwrap();
+    assert!(
+        detail.contains("has followed the order") && detail.contains("other replicas follow"),
+        "{detail}"
+    );
     group.database.restart().await;
     for (asked, paused) in [(1, true), (0, false)] {
         wait_for("it follows", TIMEOUT, async || {

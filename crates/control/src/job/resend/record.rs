@@ -35,6 +35,8 @@ pub(super) struct ResendRecord {
     request: serde_json::Value,
     /// A random number of the run that works on the job.
     owner: u32,
+    /// The replica of that run, if it is known.
+    pub(super) replica: Option<String>,
     heartbeats: u64,
     /// All selected messages up to this position of the archive are in the queue.
     position: Option<String>,
@@ -133,14 +135,19 @@ impl Control {
 // === impl ControlShared ===
 
 impl ControlShared {
-    /// Whether any replica is running a resend. This may take ten seconds.
-    pub(in crate::job) async fn any_replica_resends(&self) -> Result<bool, StoreError> {
-        let (_, running) = self.resend_records().await?;
-        Ok(running > 0)
+    /// A resend that some replica is running, as `the resend ID at replica NAME`. This may take ten seconds.
+    pub(in crate::job) async fn running_resend(&self) -> Result<Option<String>, StoreError> {
+        let (_, mut running) = self.resend_records().await?;
+        Ok(running
+            .pop_first()
+            .map(|(id, record)| match record.replica {
+                Some(replica) => format!("the resend {id} at replica {replica}"),
+                None => format!("the resend {id}"),
+            }))
     }
 
-    /// The records that no replica changes, and the number of the others.
-    async fn resend_records(&self) -> Result<(Records, usize), StoreError> {
+    /// The records that no replica changes, and the others.
+    async fn resend_records(&self) -> Result<(Records, Records), StoreError> {
         let Some(recorder) = self.runtime.recorder().cloned() else {
             return Ok(Default::default());
         };
@@ -150,13 +157,13 @@ impl ControlShared {
         };
         let mut records = load().await?;
         if !recorder.is_shared() || records.is_empty() {
-            return Ok((records, 0));
+            return Ok((records, Records::new()));
         }
         sleep(ABANDONED_AFTER).await;
-        let later = load().await?;
+        let mut later = load().await?;
         records.retain(|id, record| later.get(id) == Some(record));
-        let running = later.len() - records.len();
-        Ok((records, running))
+        later.retain(|id, _| !records.contains_key(id));
+        Ok((records, later))
     }
 }
 

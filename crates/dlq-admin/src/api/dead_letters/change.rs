@@ -9,6 +9,7 @@ use bridge_control::{
     Selection,
 };
 
+use super::redriven::add_those_of_others;
 use crate::api::configuration::require_applied_file;
 use crate::api::delivery::{is_failure, why};
 use crate::api::jobs;
@@ -85,14 +86,15 @@ pub(crate) async fn redrive(
         dry_run,
         wait: wait.filter(|wait| !wait.is_zero()),
     };
-    let control = app.control.clone();
+    let (shared, control) = (app.clone(), app.control.clone());
     let redriven = app.spawn_change(async move {
         let mut act = record.begin().await?;
         let results = control.redrive(selection, options).await;
-        let results = results.map_err(|error| {
+        let mut results = results.map_err(|error| {
             act.ended(&error);
             Problem::from(error)
         })?;
+        add_those_of_others(&shared, &who, &mut results).await;
         let moved = results.iter().filter(|result| result.outcome.is_success());
         let moved = moved.count();
         if !dry_run {
@@ -142,14 +144,15 @@ pub(crate) async fn delete(
     }
     let selection = chosen.validate(&app)?;
     let record = record(&app, &who, "delete", &selection);
-    let control = app.control.clone();
+    let (shared, control) = (app.clone(), app.control.clone());
     let deleted = app.spawn_change(async move {
         let mut act = record.begin().await?;
         let results = control.delete(selection).await;
-        let results = results.map_err(|error| {
+        let mut results = results.map_err(|error| {
             act.ended(&error);
             Problem::from(error)
         })?;
+        add_those_of_others(&shared, &who, &mut results).await;
         let deleted = results.iter().filter(|result| result.outcome.is_success());
         let deleted = deleted.count();
         act.record_outcomes(results.iter().map(audit_outcome));

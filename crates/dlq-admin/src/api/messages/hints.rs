@@ -4,11 +4,13 @@
 use std::collections::HashMap;
 use std::mem::discriminant;
 
-use bridge_control::{ArchiveSearch, FoundPage, MessageFilter};
-use bridge_core::Topic;
+use bridge_control::{ArchiveSearch, FoundPage, MessageFilter, MessageState};
+use bridge_core::{Name, Topic};
 use bridge_runtime::{ArchivePolicy, GapCause, RouteSpec, TrailGap};
+use serde_json::Value;
 
 use crate::bridge::ManagedBridge;
+use crate::types::ReplicaView;
 
 /// How many gaps of one cause a page names.
 const MAX_GAPS: usize = 3;
@@ -61,6 +63,38 @@ pub(super) fn gaps(page: &FoundPage) -> Vec<String> {
     }));
     gaps.extend(page.archive.iter().flat_map(archive_gaps));
     gaps
+}
+
+/// A search cannot read the memory of other replicas. It names those that have reported messages there.
+/// Their reports are a few seconds old, so a search for only this state names all of them.
+pub(super) fn in_memory_of_others(
+    others: &[ReplicaView],
+    filter: &MessageFilter,
+) -> Option<String> {
+    let has_some = |binding: &Value| {
+        let is = |field, name: Option<&Name>| {
+            name.is_none_or(|it| binding.get(field).is_some_and(|own| own == it.as_str()))
+        };
+        binding.get("in_progress").and_then(Value::as_u64) > Some(0)
+            && is("route", filter.which.route.as_ref())
+            && is("binding", filter.which.binding.as_ref())
+    };
+    let concerned = others.iter().filter(|replica| match filter.state {
+        None => replica
+            .bindings
+            .as_array()
+            .into_iter()
+            .flatten()
+            .any(has_some),
+        Some(state) => state == MessageState::InProgress,
+    });
+    let names: Vec<_> = concerned.map(|it| it.name.as_str()).collect();
+    (!names.is_empty() && !filter.names_entries()).then(|| {
+        format!(
+            "messages that are in progress at other replicas are missing here, because they are only in memory: search at {}",
+            names.join(", ")
+        )
+    })
 }
 
 /// What a search by content could not read.

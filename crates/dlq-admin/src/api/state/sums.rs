@@ -7,40 +7,46 @@ use crate::types::{BindingView, MessageRates, MessageTotals, QueueSize, ReplicaR
 /// The bindings of one replica, with its role.
 pub(super) type ReplicaBindings = (Option<ReplicaRole>, Vec<BindingView>);
 
-/// Each of the `own` bindings, with the numbers of all replicas. Its state is the worst one among the
-/// replicas that send. The numbers of a silent replica still count, because its messages still wait.
+/// The bindings of all `replicas`, each with the numbers of all, in the order of their first appearance.
+/// The state of a binding is the worst one among the replicas that send.
+///
+/// The numbers of a silent replica still count, because its messages still wait. But the queue of a route
+/// that `is_exclusive` has moved to the active replica, if there is one.
 pub(super) fn add_up(
-    (role, own): ReplicaBindings,
-    others: Vec<ReplicaBindings>,
+    replicas: Vec<ReplicaBindings>,
+    is_exclusive: impl Fn(&str) -> bool,
 ) -> Vec<BindingView> {
-    let sends = |role| {
-        !matches!(
-            role,
-            Some(ReplicaRole::Standby | ReplicaRole::Left | ReplicaRole::Silent)
-        )
-    };
-    let mut by_queue = BTreeMap::<_, Vec<_>>::new();
-    for (role, bindings) in others {
-        for binding in bindings {
-            by_queue
-                .entry(binding.queue_id.clone())
-                .or_default()
-                .push((sends(role), binding));
-        }
-    }
-    let whole = own.into_iter().map(|mut sum| {
-        let mut has_state = sends(role);
-        for (sends, other) in by_queue.remove(&sum.queue_id).unwrap_or_default() {
-            if sends && (!has_state || severity(&other.state) > severity(&sum.state)) {
+    let has_active = replicas
+        .iter()
+        .any(|(role, _)| *role == Some(ReplicaRole::Active));
+    // Each sum says whether its state is that of a replica that sends.
+    let mut sums = Vec::<(BindingView, bool)>::new();
+    // During a rollout, a queue can have two names, and a name can have two queues.
+    let (mut by_queue, mut by_name) = (BTreeMap::new(), BTreeMap::new());
+    for (role, bindings) in replicas {
+        let is_silent = role == Some(ReplicaRole::Silent);
+        let sends = !is_silent && !matches!(role, Some(ReplicaRole::Standby | ReplicaRole::Left));
+        for other in bindings {
+            if is_silent && has_active && is_exclusive(&other.route) {
+                continue;
+            }
+            let name = (other.route.clone(), other.binding.clone());
+            let known = by_queue.get(&other.queue_id).or_else(|| by_name.get(&name));
+            let Some((sum, has_state)) = known.and_then(|at: &usize| sums.get_mut(*at)) else {
+                by_queue.insert(other.queue_id.clone(), sums.len());
+                by_name.insert(name, sums.len());
+                sums.push((other, sends));
+                continue;
+            };
+            if sends && (!*has_state || severity(&other.state) > severity(&sum.state)) {
                 sum.state.clone_from(&other.state);
-                has_state = true;
+                *has_state = true;
             }
             sum.blocked |= sends && other.blocked;
-            add_numbers(&mut sum, other);
+            add_numbers(sum, other);
         }
-        sum
-    });
-    whole.collect()
+    }
+    sums.into_iter().map(|(sum, _)| sum).collect()
 }
 
 /// Orders states. Among the bad ones the name decides, so that each replica chooses the same.
@@ -111,8 +117,9 @@ mod tests {
     /// The state, the queued messages and the age, as each of the replicas adds them up.
     fn at_each(all: &[ReplicaBindings]) -> Vec<(String, u64, u64)> {
         let at = |number| {
-            let mut others = all.to_vec();
-            let sum = add_up(others.remove(number), others).remove(0);
+            let mut all = all.to_vec();
+            all.rotate_left(number);
+            let sum = add_up(all, |_| false).remove(0);
             (sum.state, sum.queue.entries, sum.oldest_seconds)
         };
         (0..all.len()).map(at).collect()
@@ -126,6 +133,29 @@ mod tests {
             replica(Member, "blocked", 2),
         ];
         assert_eq!(at_each(&all), vec![("link_down".to_owned(), 9, 7); 3]);
+    }
+
+    #[test]
+    fn a_binding_that_only_another_replica_has_is_listed() {
+        let mut newer = replica(Member, "live", 7);
+        (newer.1[0].binding, newer.1[0].queue_id) = ("new".to_owned(), "r/new@s@x".to_owned());
+        let sums = add_up(
+            vec![replica(Member, "live", 1), newer.clone(), newer],
+            |_| false,
+        );
+        let sums: Vec<_> = sums
+            .iter()
+            .map(|it| (&*it.binding, it.queue.entries))
+            .collect();
+        assert_eq!(sums, [("b", 1), ("new", 14)]);
+    }
+
+    #[test]
+    fn the_queue_of_a_pair_counts_once_before_and_after_a_takeover() {
+        for successor in [replica(Standby, "live", 0), replica(Active, "live", 5)] {
+            let sums = add_up(vec![successor, replica(Silent, "live", 5)], |_| true);
+            assert_eq!(sums[0].queue.entries, 5);
+        }
     }
 
     #[test]
