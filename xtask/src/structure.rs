@@ -101,6 +101,18 @@ impl Visit<'_> for Source {
         visit::visit_item_fn(self, item);
     }
 
+    /// `in_both_deployments!(NAME)` makes tests of the function that it names last.
+    fn visit_macro(&mut self, call: &syn::Macro) {
+        let name = call.path.segments.last();
+        if name.is_some_and(|it| it.ident == "in_both_deployments") {
+            let arguments = call.tokens.to_string();
+            let function = arguments.split_whitespace().last();
+            let in_the_gate = function.filter(|_| !arguments.contains("[ignore"));
+            self.tests_of_the_gate.extend(in_the_gate.map(Into::into));
+        }
+        visit::visit_macro(self, call);
+    }
+
     fn visit_attribute(&mut self, attribute: &Attribute) {
         if attribute.path().is_ident("ignore") {
             self.ignores.push(attribute.meta.to_token_stream());

@@ -38,7 +38,7 @@ use crate::database::{DatabaseLine, SimDatabase};
 use crate::disk::{self, FreeSpace};
 use crate::network::lease::{LeaseLine, PAIR, SimLeases};
 use crate::network::state::StateLine;
-use crate::network::{SimNetwork, Uplink};
+use crate::network::{LIVES, SimNetwork, Uplink};
 use crate::plan::{BACK, Binding, GroupSetup, Layout, Plan, ROUTES, SOURCE, set_steps};
 use crate::server::SimServer;
 use crate::storage::{SimJournal, SimStore};
@@ -64,8 +64,6 @@ pub const WINDOW: Duration = Duration::from_secs(900);
 pub const RETRY_INTERVAL: Duration = Duration::from_secs(120);
 /// The folder on the simulated disk.
 const DATA_DIR: &str = "/data";
-/// The process numbers of an instance begin at a multiple of this.
-pub const LIVES: u32 = 1000;
 /// How often a journal may fail to open. A fault of the disk makes this many syncs fail.
 const MOST_FAILURES: u32 = 5;
 /// A process is killed within this many operations on the disk.

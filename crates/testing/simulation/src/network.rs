@@ -15,7 +15,6 @@ use bridge_transport::{BrokerAddress, Dialer, Duplex};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep};
 
-use crate::bridge::LIVES;
 use crate::network::lease::SimLeases;
 use crate::trace::Trace;
 pub use line::End;
@@ -24,6 +23,8 @@ use serde::{Deserialize, Serialize};
 
 /// The name of the host with the database and the leases.
 pub const DATABASE: &str = "database";
+/// The process numbers of an instance begin at a multiple of this.
+pub const LIVES: u32 = 1000;
 
 /// The direction in which bytes are sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -9,9 +9,9 @@ use tokio::time::Instant;
 
 use super::duplicates::RECORDED;
 use super::{AT_ONCE, Finding, Times, few};
-use crate::bridge::{Bridge, LIVES, READER, SHARED_FILTERS, member_client_id};
+use crate::bridge::{Bridge, READER, SHARED_FILTERS, member_client_id};
 use crate::broker::{Arrival, Record, number_of};
-use crate::network::DATABASE;
+use crate::network::{DATABASE, LIVES};
 use crate::plan::{Binding, Exit, Fault, GroupSetup, MemberFault, Plan, Return, SOURCE, Trouble};
 use crate::surroundings::Surroundings;
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::bridge::LIVES;
+use crate::network::LIVES;
 use crate::operator::Operator;
 use crate::plan::Layout;
 
