@@ -227,14 +227,22 @@ at('find').addEventListener('submit', (event) => {
 	search({ search: submitted(event).message });
 });
 at('log-out').addEventListener('click', async () => {
+	if (!loggedIn) return;
+	// The answer waits for the other replicas. Until then, a refresh would find the session ended.
+	loggedIn = false;
 	let text = 'You have logged out.';
 	try {
 		if (await remove('/api/v1/session', { login: true }))
 			text += ' Other replicas may accept a copy of this login until they reach the database again.';
 	} catch (error) {
 		const problem = Problem.from(error);
-		// The session has already ended.
-		if (problem.status !== 401) return failed(problem);
+		// With 401, the session has already ended.
+		if (problem.status !== 401) {
+			loggedIn = true;
+			clearTimeout(timer);
+			timer = setTimeout(refresh, PACE);
+			return failed(problem);
+		}
 	}
 	leave(text);
 	announce(text);

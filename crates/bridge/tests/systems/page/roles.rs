@@ -3,6 +3,7 @@
 use bridge_system_tests::deployment::Deployment;
 use bridge_system_tests::in_both_deployments;
 use bridge_testkit::RawPublish;
+use serde_json::json;
 
 use crate::page::driver::PageDriver;
 use crate::page::fixture::{OPERATOR, PageFixture, READ_ONLY, TOKEN, VIEWER};
@@ -48,3 +49,20 @@ in_both_deployments!(
     #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
     each_role_sees_its_name_and_only_the_controls_that_it_may_use
 );
+
+/// A refresh at that time would show the login, and the answer would then remove what the user has typed.
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+#[ignore = "long suite: the gate opens the page only for a redrive and for markup"]
+async fn the_page_asks_for_nothing_while_a_logout_waits_for_its_answer() {
+    let fixture = PageFixture::start(Deployment::Single).await;
+    let page = PageDriver::logged_in(&fixture).await;
+    let log_out_and_refresh = "
+        const [send, methods] = [fetch, []];
+        window.fetch = (url, options) => (methods.push(options.method), send(url, options));
+        document.getElementById('log-out').click();
+        document.dispatchEvent(new Event('visibilitychange'));
+        return [...methods];";
+    let methods = page.browser.run(log_out_and_refresh, json!([])).await;
+    assert_eq!(methods, json!(["DELETE"]));
+    page.browser.sees("You have logged out.").await;
+}
