@@ -28,6 +28,10 @@ const NON_MEMBER_INTERVAL: Duration = Duration::from_secs(10);
 const LANE_RESTART_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause after a transfer has failed. Each failure lets all bindings read their queues again.
 const RETRY_DELAY: Duration = Duration::from_secs(30);
+/// A database that needs longer than this to write a note may also lack the notes of the other members.
+const NOTE_TIMEOUT: Duration = Duration::from_secs(2);
+/// The time in which the other members write their notes, once the database works again.
+const NOTE_RENEWAL: Duration = Duration::from_secs(5);
 /// A transfer is logged if its binding has made none for this long.
 const LOG_GAP: Duration = Duration::from_secs(60);
 
@@ -72,6 +76,7 @@ impl TransferTask {
         loop {
             self.store.opened().await;
             self.observe();
+            self.check_that_notes_are_written().await;
             // The adopter reports a database that does not answer.
             if let Ok(others) = self.store.others().await {
                 self.take(&others).await;
@@ -119,6 +124,17 @@ impl TransferTask {
         let states = self.bindings.iter().filter(|_| self.stays());
         let states = states.map(|(key, it)| (key.to_string(), it.state));
         self.store.set_send_states(states.collect());
+    }
+
+    /// While the database takes no writes, the notes still say that a member delivers after it has
+    /// lost the destination too. So nothing is given away during that time, and shortly after it.
+    async fn check_that_notes_are_written(&mut self) {
+        let mut states = self.bindings.values().map(|it| it.state);
+        if states.any(|it| it == SendState::Unreachable)
+            && !matches!(timeout(NOTE_TIMEOUT, self.store.flush()).await, Ok(Ok(())))
+        {
+            self.not_before = self.not_before.max(Instant::now() + NOTE_RENEWAL);
+        }
     }
 
     /// Adopts the transfers to this process, and those to processes that are gone.
