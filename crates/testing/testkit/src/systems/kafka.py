@@ -74,12 +74,16 @@ def without_retries():
 
 
 def read():
+    """The records that are there at the start. While a producer writes, Kafka may never report the end."""
     until(leader)
     waits = {"fetch.queue.backoff.ms": 10, "fetch.wait.max.ms": 100}
     consumer = Consumer({**settings, **waits, "group.id": "test", "enable.auto.commit": False, "enable.partition.eof": True})
     consumer.assign([TopicPartition(name, 0, 0)])
+    _, end = until(lambda: consumer.get_watermark_offsets(TopicPartition(name, 0), 5))
     while not (record := consumer.poll(60)).error():
         yield record
+        if record.offset() + 1 >= end:
+            return
     assert record.error().code() == KafkaError._PARTITION_EOF, record.error()
 
 
