@@ -1,16 +1,19 @@
 //! Runs the fault test of `crates/testing/system-tests/src/chaos`, many plans side by side.
 
+mod lines;
+
 use std::fs;
 use std::hash::{BuildHasher as _, RandomState};
 use std::num::NonZeroUsize;
 use std::panic::{self, AssertUnwindSafe};
 use std::path::{Path, PathBuf};
+use std::str::FromStr;
 use std::sync::{Mutex, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
-use bridge_system_tests::chaos::{self, ChaosPlan, FaultKind, Judgement, Profile};
+use bridge_system_tests::chaos::{self, ChaosPlan, FaultKind, Judgement, Profile, ScenarioError};
 use bridge_testkit::ExceptionCounts;
 use clap::{ValueEnum as _, value_parser};
 use tokio::sync::watch;
@@ -25,6 +28,9 @@ pub(crate) struct ChaosArgs {
     /// Run these scenarios instead of random plans
     #[arg(value_name = "SCENARIO", conflicts_with_all = ["profile", "seed", "seconds", "length", "without"])]
     scenarios: Vec<PathBuf>,
+    /// Run on slow lines that carry IP packets, beside Mosquitto's bridge
+    #[arg(long, conflicts_with_all = ["profile", "without"])]
+    lines: bool,
     /// Use only these profiles
     #[arg(long, value_delimiter = ',')]
     profile: Vec<Profile>,
@@ -51,8 +57,28 @@ pub(crate) struct ChaosArgs {
     bridge: Option<PathBuf>,
 }
 
+impl ChaosArgs {
+    fn first_seed(&self) -> u64 {
+        self.seed
+            .map_or_else(|| RandomState::new().hash_one(0) >> 33, u64::from)
+    }
+
+    fn jobs(&self) -> Result<usize> {
+        Ok(self.jobs.map_or(
+            4 * thread::available_parallelism()?.get(),
+            NonZeroUsize::get,
+        ))
+    }
+}
+
 pub(crate) fn run(args: &ChaosArgs) -> Result<()> {
-    let scenarios = args.scenarios.iter().map(|path| scenario(path));
+    if args.lines {
+        return lines::run(args);
+    }
+    let scenarios = args
+        .scenarios
+        .iter()
+        .map(|path| scenario::<ChaosPlan>(path));
     let scenarios: Vec<_> = scenarios.collect::<Result<_>>()?;
     let mut profiles = args.profile.clone();
     profiles.extend(scenarios.iter().map(|(_, plan)| plan.profile));
@@ -80,9 +106,7 @@ pub(crate) fn run(args: &ChaosArgs) -> Result<()> {
         return run_all(args, &program, scenarios.into_iter());
     }
 
-    let first = args
-        .seed
-        .map_or_else(|| RandomState::new().hash_one(0) >> 33, u64::from);
+    let first = args.first_seed();
     let (began, length) = (Instant::now(), Duration::from_secs(args.length));
     let goes_on = |seed: &u64| match args.seconds {
         Some(seconds) => *seed == first || began.elapsed().as_secs() < seconds,
@@ -104,10 +128,7 @@ fn run_all(
     program: &Path,
     plans: impl Iterator<Item = (String, ChaosPlan)> + Send,
 ) -> Result<()> {
-    let jobs = args.jobs.map_or(
-        4 * thread::available_parallelism()?.get(),
-        NonZeroUsize::get,
-    );
+    let jobs = args.jobs()?;
     let (plans, interrupted) = (&Mutex::new(plans), &watch::Sender::new(false));
     let next = || plans.lock().ok()?.next().filter(|_| !*interrupted.borrow());
     let (mut passed, mut failed, mut exceptions) = (0, 0, ExceptionCounts::default());
@@ -180,7 +201,7 @@ fn play(
 }
 
 /// Reads a scenario. A saved plan keeps the name of its folder, so that its first history stays.
-fn scenario(path: &Path) -> Result<(String, ChaosPlan)> {
+fn scenario<Plan: FromStr<Err = ScenarioError>>(path: &Path) -> Result<(String, Plan)> {
     let context = || format!("cannot use the scenario {}", path.display());
     let plan = fs::read_to_string(path)
         .with_context(context)?

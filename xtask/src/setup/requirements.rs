@@ -202,8 +202,14 @@ pub const GATE: &[Requirement] = &[
                 || succeeds("unshare --user --map-root-user --uts --net --mount hostname edge")
         }),
         only_for: Some(
-            "test(/^full_disk::/) | test(the_first_steps_work) | test(as_an_ordinary_user) | test(on_three_hosts) | test(is_built_outside_the_repository) | test(comes_back_under_its_name) | test(another_program_has_filled) | test(while_the_volume_is_full) | test(i14_a_full_disk_makes) | test(full_volume) | test(the_notice_of_a_full_disk) | test(each_condition_and_each_alert) | test(replicas::leave::) | test(replicas::members::) | test(replicas::scaling::)",
+            "test(/^full_disk::/) | test(the_first_steps_work) | test(as_an_ordinary_user) | test(on_three_hosts) | test(is_built_outside_the_repository) | test(comes_back_under_its_name) | test(another_program_has_filled) | test(while_the_volume_is_full) | test(i14_a_full_disk_makes) | test(full_volume) | test(the_notice_of_a_full_disk) | test(each_condition_and_each_alert) | test(replicas::leave::) | test(replicas::members::) | test(replicas::scaling::) | test(on_a_slow_line_ends)",
         ),
+    },
+    Requirement {
+        name: "TUN",
+        why: "a slow line that carries IP packets",
+        origin: Origin::Machine(|| succeeds("test -w /dev/net/tun")),
+        only_for: Some("test(on_a_slow_line_ends)"),
     },
     Requirement {
         name: "IPv6",

@@ -2,10 +2,12 @@
 //! `cargo xtask chaos` searches with new seeds, and `cargo xtask chaos FILE` runs one scenario.
 
 use std::path::{Path, PathBuf};
+use std::str::FromStr;
 use std::time::Duration;
 use std::{fs, thread};
 
-use bridge_system_tests::chaos::{self, ChaosPlan, Judgement, Profile};
+use bridge_system_tests::chaos::line::{self, LinePlan};
+use bridge_system_tests::chaos::{self, ChaosPlan, Judgement, Profile, ScenarioError};
 use clap::ValueEnum as _;
 use parking_lot::Mutex;
 
@@ -16,6 +18,7 @@ const SCENARIOS: &str = concat!(
     "/../testing/system-tests/scenarios"
 );
 const KNOWN_FAILURES: &str = "known-failures";
+const LINES: &str = "lines";
 /// How many plans of one test run at a time. They mostly wait for their faults to end.
 const JOBS: usize = 6;
 /// The gate adds this to each time limit of the judge. The long suite runs the same files without it.
@@ -23,13 +26,13 @@ const GATE_SLACK: Duration = Duration::from_secs(60);
 /// A run with real servers cannot be repeated exactly, so a known failure may need several runs.
 const KNOWN_FAILURE_ATTEMPTS: usize = 3;
 
-fn scenario(path: &Path) -> ChaosPlan {
+fn scenario<Plan: FromStr<Err = ScenarioError>>(path: &Path) -> Plan {
     let plan = fs::read_to_string(path).unwrap().parse();
     plan.unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
 /// The name and the plan of each scenario in this folder below [`SCENARIOS`].
-fn scenarios(folder: &str) -> Vec<(String, ChaosPlan)> {
+fn scenarios<Plan: FromStr<Err = ScenarioError>>(folder: &str) -> Vec<(String, Plan)> {
     // Git keeps no empty folder.
     let files = fs::read_dir(Path::new(SCENARIOS).join(folder)).into_iter();
     let files = files.flatten().map(|entry| entry.unwrap().path());
@@ -94,7 +97,7 @@ macro_rules! scenarios_of_the_gate {
     ($($name:ident,)*) => {$(
         #[test]
         fn $name() {
-            let mut plan = scenario(&Path::new(SCENARIOS).join(concat!(stringify!($name), ".txt")));
+            let mut plan: ChaosPlan = scenario(&Path::new(SCENARIOS).join(concat!(stringify!($name), ".txt")));
             plan.slack = GATE_SLACK;
             if let Some(failure) = failure(concat!("gate-", stringify!($name)), &plan) {
                 panic!("{failure}");
@@ -112,23 +115,32 @@ scenarios_of_the_gate! {
 
 #[test]
 fn each_scenario_can_be_read_and_each_known_failure_is_in_the_book() {
-    for (name, plan) in scenarios("") {
+    for (name, plan) in scenarios::<ChaosPlan>("") {
         let is_expected_to_pass = plan.known_failure.is_none();
         assert!(is_expected_to_pass, "remove `fails with` from {name}.txt");
     }
-    let page = include_str!("../../../../docs/src/guarantees.md");
-    let (_, known) = page.split_once("## Known failures").unwrap();
-    for (name, plan) in scenarios(KNOWN_FAILURES) {
+    for (name, plan) in scenarios::<ChaosPlan>(KNOWN_FAILURES) {
         let has_anomaly = plan.known_failure.is_some();
         assert!(
             has_anomaly,
             "{name}.txt needs a line like `fails with lost`"
         );
-        assert!(
-            known.contains(&format!("`{name}.txt`")),
-            "name `{name}.txt` under \"Known failures\" in docs/src/guarantees.md"
-        );
+        assert_is_in_the_book(&name);
     }
+    for (name, plan) in scenarios::<LinePlan>(LINES) {
+        if plan.known_failure.is_some() {
+            assert_is_in_the_book(&name);
+        }
+    }
+}
+
+fn assert_is_in_the_book(scenario: &str) {
+    let page = include_str!("../../../../docs/src/guarantees.md");
+    let (_, known) = page.split_once("## Known failures").unwrap();
+    assert!(
+        known.contains(&format!("`{scenario}.txt`")),
+        "name `{scenario}.txt` under \"Known failures\" in docs/src/guarantees.md"
+    );
 }
 
 #[test]
@@ -162,5 +174,27 @@ fn a_short_random_plan_passes_with_each_profile() {
     check_each(
         Profile::value_variants().iter().map(plan).collect(),
         failure,
+    );
+}
+
+#[test]
+#[ignore = "long suite: it takes minutes, and judges times on the wall clock"]
+fn each_scenario_on_a_slow_line_ends_as_it_says() {
+    bridge_testkit::enter_own_network();
+    let run = async |(name, plan): (String, LinePlan)| {
+        let judgement = line::run(Path::new(BRIDGE), &plan, &evidence(&name)).await;
+        println!("{name}: {judgement}");
+        let is_as_it_says = match plan.known_failure {
+            Some(fault) => judgement.faults.contains(&fault),
+            None => judgement.faults.is_empty(),
+        };
+        (!is_as_it_says).then_some(name)
+    };
+    let runs = futures_util::future::join_all(scenarios(LINES).into_iter().map(run));
+    let results = tokio::runtime::Runtime::new().unwrap().block_on(runs);
+    let others: Vec<_> = results.into_iter().flatten().collect();
+    assert!(
+        others.is_empty(),
+        "{others:?} have a new fault, or no longer fail as they say"
     );
 }

@@ -4,10 +4,13 @@
 //! publishes numbered messages, causes the faults, and records a history. The judge reads only this
 //! history: what publishers had acknowledged, what has passed the line from the source, what receivers
 //! got, the final retained messages, and what the bridge has told its operator.
+//!
+//! [`line`] has the runs on a slow line, beside Mosquitto's bridge.
 
 mod anomaly;
 mod history;
 mod judge;
+pub mod line;
 mod meters;
 mod plan;
 mod profile;

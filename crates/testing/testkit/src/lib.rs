@@ -6,7 +6,8 @@
 //! - **Other servers:** [`Postgres`] is a real database, and [`Prometheus`] evaluates alert rules.
 //!   [`ApiServer`] is the API server of Kubernetes, and [`containers`] runs real pods and Docker.
 //!   [`systems`] has nginx, Redis and Apache Kafka, for the tests in [`mod@transport_conformance`].
-//! - **Connections:** [`Proxy`] breaks the connection to a broker. [`TlsFront`], [`WebSocketFront`]
+//! - **Connections:** [`Proxy`] breaks the connection to a broker, and [`PacketLine`] is a slow line
+//!   that carries IP packets. [`TlsFront`], [`WebSocketFront`]
 //!   and [`TunnelProxy`] add other ways to reach it. An [`CertificateAuthority`] creates the certificates during
 //!   the test.
 //! - **Client:** [`RawClient`] is an MQTT client on the same small [`codec`]. So no test checks a
@@ -80,6 +81,7 @@ mod mosquitto;
 mod nats;
 mod network;
 mod numbered;
+mod packet_line;
 mod permit;
 mod port;
 mod postgres;
@@ -128,6 +130,7 @@ pub use mosquitto::{Mosquitto, MosquittoBuilder};
 pub use nats::Nats;
 pub use network::MemoryStream;
 pub use numbered::{ArrivalCounts, number_of, numbered, trickle};
+pub use packet_line::{LineCounts, LineSettings, PacketLine, enter_own_network};
 pub use permit::ScriptedPermit;
 pub use port::PortLease;
 pub use postgres::{PgBouncer, Postgres};

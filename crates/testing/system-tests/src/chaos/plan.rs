@@ -86,8 +86,8 @@ pub enum FaultKind {
 #[derive(Debug, thiserror::Error)]
 #[error("line {line}: {problem}")]
 pub struct ScenarioError {
-    line: usize,
-    problem: String,
+    pub(super) line: usize,
+    pub(super) problem: String,
 }
 
 impl FaultKind {
@@ -303,14 +303,14 @@ impl fmt::Display for TimedFault {
     }
 }
 
-fn choice<T: ValueEnum>(word: &str) -> Result<T, String> {
+pub(super) fn choice<T: ValueEnum>(word: &str) -> Result<T, String> {
     T::from_str(word, false).map_err(|_| {
         let names: Vec<_> = T::value_variants().iter().map(name).collect();
         format!("`{word}` is none of {}", names.join(", "))
     })
 }
 
-fn quantity(word: &str, unit: &str) -> Result<u32, String> {
+pub(super) fn quantity(word: &str, unit: &str) -> Result<u32, String> {
     let number = word
         .strip_suffix(unit)
         .and_then(|number| number.parse().ok());
@@ -320,7 +320,7 @@ fn quantity(word: &str, unit: &str) -> Result<u32, String> {
     })
 }
 
-fn seconds(word: &str) -> Result<Duration, String> {
+pub(super) fn seconds(word: &str) -> Result<Duration, String> {
     let number = word
         .strip_suffix('s')
         .and_then(|number| number.parse().ok());
