@@ -16,8 +16,8 @@ pub(super) const PAGE: ReadLimit = ReadLimit {
 const UNREACHABLE_AFTER: Duration = Duration::from_secs(10);
 /// A binding delivers after it has had a connection for this long. One attempt to connect takes less.
 const DELIVERS_AFTER: Duration = Duration::from_secs(2);
-/// For how long a [`Trust`] other than the normal one lasts.
-const TRUST_TIME: Duration = Duration::from_secs(600);
+/// For how long a binding remembers a [`RecentFailure`].
+const FAILURE_MEMORY: Duration = Duration::from_secs(600);
 
 /// What earlier looks at a binding have shown.
 #[derive(Debug, Clone, Copy, Default)]
@@ -28,13 +28,13 @@ pub(super) struct LinkHistory {
     /// Since when messages fail or have no answer, and none was delivered.
     failing_since: Option<Instant>,
     /// With the time at which it ends.
-    trust: Option<(Trust, Instant)>,
+    recent_failure: Option<(RecentFailure, Instant)>,
 }
 
 /// What a binding knows about a destination that was connected, but has taken nothing. Without this,
 /// messages would go back and forth between the members, and each move resets their attempts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Trust {
+enum RecentFailure {
     /// The binding has given its messages away. It only looks healthy because none waits, so it takes
     /// no messages of other members.
     Failed,
@@ -69,13 +69,13 @@ impl LinkHistory {
         usage: &StoreUsage,
         now: Instant,
     ) -> SendState {
-        self.trust.take_if(|(_, until)| *until <= now);
+        self.recent_failure.take_if(|(_, until)| *until <= now);
         if std::mem::replace(&mut self.last_delivered, progress.last_delivered)
             != progress.last_delivered
         {
             self.failing_since = None;
-            if let Some((Trust::Failed, _)) = self.trust {
-                self.trust = Some((Trust::Recovered, now + TRUST_TIME));
+            if let Some((RecentFailure::Failed, _)) = self.recent_failure {
+                self.recent_failure = Some((RecentFailure::Recovered, now + FAILURE_MEMORY));
             }
         }
         // For how long something has been true.
@@ -83,16 +83,22 @@ impl LinkHistory {
             *since = is_true.then(|| since.unwrap_or(now));
             since.map(|since| now.duration_since(since))
         };
-        let (path, trust) = (progress.path, self.trust.map(|(trust, _)| trust));
+        let (path, recent_failure) = (
+            progress.path,
+            self.recent_failure
+                .map(|(recent_failure, _)| recent_failure),
+        );
         let is_up = matches!(path, DeliveryPath::Open | DeliveryPath::Unresponsive);
         let fails = matches!(path, DeliveryPath::Down | DeliveryPath::Unresponsive);
         let (up, failing) = (
             lasts(&mut self.up_since, is_up),
             lasts(&mut self.failing_since, fails),
         );
-        if failing >= Some(UNREACHABLE_AFTER) && !(is_up && trust == Some(Trust::Recovered)) {
+        if failing >= Some(UNREACHABLE_AFTER)
+            && !(is_up && recent_failure == Some(RecentFailure::Recovered))
+        {
             SendState::Unreachable
-        } else if trust == Some(Trust::Failed)
+        } else if recent_failure == Some(RecentFailure::Failed)
             || up < Some(DELIVERS_AFTER)
             || failing >= Some(DELIVERS_AFTER)
         {
@@ -107,7 +113,7 @@ impl LinkHistory {
     /// The binding has given messages away in this `state`.
     pub(super) fn transferred(&mut self, state: SendState, now: Instant) {
         if !state.delivers() && self.up_since.is_some() {
-            self.trust = Some((Trust::Failed, now + TRUST_TIME));
+            self.recent_failure = Some((RecentFailure::Failed, now + FAILURE_MEMORY));
         }
     }
 }

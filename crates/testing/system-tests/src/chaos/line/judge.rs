@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::ValueEnum;
 
 use super::plan::{LinePlan, MessageStream, StreamDirection};
-use super::world::{LineHistory, MessageHistory};
+use super::world::{LineHistory, MessageTimes};
 use crate::chaos::profile::name;
 
 /// How long a message may wait for the backlog of another binding, beyond one message of that backlog.
@@ -118,7 +118,7 @@ impl LineTotals {
             ..Self::default()
         };
         for (MessageStream { qos, .. }, messages) in plan.streams.iter().zip(&history.streams) {
-            for MessageHistory { arrivals, .. } in messages {
+            for MessageTimes { arrivals, .. } in messages {
                 totals.published += 1;
                 totals.doubled += arrivals.len().saturating_sub(1) as u64;
                 let lost = if *qos == 0 {
@@ -192,7 +192,7 @@ impl fmt::Display for LineJudgement {
     }
 }
 
-fn last_arrival(messages: &[MessageHistory]) -> Duration {
+fn last_arrival(messages: &[MessageTimes]) -> Duration {
     let firsts = messages
         .iter()
         .filter_map(|it| it.arrivals.first().copied());
@@ -200,8 +200,8 @@ fn last_arrival(messages: &[MessageHistory]) -> Duration {
 }
 
 /// The latency that 95 % of the arrived messages do not exceed.
-fn percentile_95(messages: &[MessageHistory]) -> Duration {
-    let latency = |it: &MessageHistory| Some(it.arrivals.first()?.saturating_sub(it.published));
+fn percentile_95(messages: &[MessageTimes]) -> Duration {
+    let latency = |it: &MessageTimes| Some(it.arrivals.first()?.saturating_sub(it.published));
     let mut latencies: Vec<_> = messages.iter().filter_map(latency).collect();
     latencies.sort_unstable();
     let rank = (latencies.len() * 95).div_ceil(100);
@@ -224,7 +224,7 @@ mod tests {
              send readings up qos 0 1 x 64B every 1s
              send pictures up qos 1 1 x 10000B every 0s"
         );
-        let message = MessageHistory {
+        let message = MessageTimes {
             published: Duration::ZERO,
             arrivals: vec![Duration::from_millis(2_800)],
         };

@@ -28,14 +28,14 @@ const PROBE: &str = "probe";
 #[derive(Debug, Clone, Default)]
 pub(super) struct LineHistory {
     /// For each stream of the plan, its messages in their order.
-    pub(super) streams: Vec<Vec<MessageHistory>>,
+    pub(super) streams: Vec<Vec<MessageTimes>>,
     /// These include the first connection.
     pub(super) counts: LineCounts,
     pub(super) log: String,
 }
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct MessageHistory {
+pub(super) struct MessageTimes {
     pub(super) published: Duration,
     pub(super) arrivals: Vec<Duration>,
 }
@@ -75,7 +75,7 @@ pub(super) async fn play(program: Option<&Path>, plan: &LinePlan) -> LineHistory
     let running = async {
         tokio::join!(join_all(publishing), cloud.cause_outages(plan, start));
         let count = || {
-            let arrived = |it: &RefCell<Vec<MessageHistory>>| {
+            let arrived = |it: &RefCell<Vec<MessageTimes>>| {
                 it.borrow()
                     .iter()
                     .filter(|it| !it.arrivals.is_empty())
@@ -287,14 +287,14 @@ async fn connect(stream: &MessageStream, mut ports: [u16; 2]) -> (RawClient, Raw
 async fn publish(
     stream: &MessageStream,
     mut client: RawClient,
-    messages: &RefCell<Vec<MessageHistory>>,
+    messages: &RefCell<Vec<MessageTimes>>,
     start: Instant,
 ) {
     for number in 0..stream.count {
         sleep_until(start + stream.interval * number).await;
         let message = numbered(&stream.topic, number.into(), stream.size as usize).qos(stream.qos);
         let (published, arrivals) = (start.elapsed(), Vec::new());
-        messages.borrow_mut().push(MessageHistory {
+        messages.borrow_mut().push(MessageTimes {
             published,
             arrivals,
         });
@@ -307,7 +307,7 @@ async fn publish(
 }
 
 /// Never returns.
-async fn receive(mut client: RawClient, messages: &RefCell<Vec<MessageHistory>>, start: Instant) {
+async fn receive(mut client: RawClient, messages: &RefCell<Vec<MessageTimes>>, start: Instant) {
     loop {
         for message in client
             .recv_batch()
