@@ -27,6 +27,8 @@ routes:
         # partition: "0"
   commands:                             # the key of a record names the device
     from: { session: cluster, topics: [commands] }
+    steps:                              # `max_age` does not count the time in Kafka
+      - filter: '$received - ($headers["kafka-timestamp"] | tonumber) / 1000 < 300'
     bindings:
       to-plant:
         session: plant

@@ -254,7 +254,9 @@ sessions:
     # How long the broker keeps a persistent session while the bridge is disconnected.
     session_expiry: 7d
 
-    # After this time without a packet, the bridge checks with a ping whether the broker still answers. Whole seconds.
+    # After this time without a packet, the bridge checks with a ping whether the broker still answers, and it waits
+    # as long for the answer. Raise it for a line with long gaps, and above the time that the largest message needs. Whole
+    # seconds.
     keep_alive: 30s
 
     # How long connecting may take, from TCP to the answer of the broker.
@@ -517,7 +519,8 @@ routes:
           max_entries: 1000000
           max_bytes: 1 GiB
           on_full: backpressure
-          # Messages that have waited longer expire (see `on_expired`). With `store.postgres`, they leave the queue only
+          # Messages that have waited longer in the bridge expire (see `on_expired`). The wait at the source does not count.
+          # With `store.postgres`, they leave the queue only
           # when the destination is connected again, or when a new message needs their room. Without this field there is no
           # limit.
           max_age: 7d
@@ -525,6 +528,11 @@ routes:
           #   keep    it waits like every other message
           #   drop    it is dropped and counted, so that old commands do not arrive late. Retained messages still wait
           qos0: keep
+          # Which of the waiting messages of one key are kept. The key is the topic at the destination, or the result of
+          # `order_by`.
+          #   all       each message is sent
+          #   newest    a waiting message is dropped and counted when a newer one of its key arrives
+          keep: all
 
         # A message from the queue that the broker refuses as not authorized is deferred: the bridge retries it for a
         # while, because the access rules may change. Newer messages of the same topic in the queue wait behind it, but a

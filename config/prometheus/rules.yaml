@@ -124,7 +124,7 @@ groups:
 
       - alert: BridgeMessagesDropped
         expr: >-
-          bridge_dropped_total{policy!="skipped"} > 0 unless (
+          bridge_dropped_total{policy!~"skipped|replaced"} > 0 unless (
             bridge_dropped_total == last_over_time(bridge_dropped_total[10m] offset 10m)
             and on (job, instance) changes(process_start_time_seconds[20m]) == 0
           )

@@ -68,7 +68,7 @@ pub use receipt::{AckRun, Acknowledge, AcknowledgeMany, Receipt};
 pub use replicas::{PeerPage, PeerQueues, PeerReplica, Replicas};
 pub use retained::{RetainedError, RetainedReplay, RetainedRequest};
 pub use seq_map::SeqMap;
-pub use sink::answers::{Answers, Reply, SendResult};
+pub use sink::answers::{Answers, Confirmation, Reply, SendResult};
 pub use sink::{
     AdmissionError, Answer, AnswerFuture, BatchLimits, ConnectionLimits, Dispatch, Envelope,
     LinkState, LocalRefusal, OrderBy, Outgoing, Publication, Sink, Unanswered,

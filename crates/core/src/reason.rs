@@ -141,8 +141,8 @@ pub enum Reason {
     /// The connection ended each time this message was sent, while other messages were delivered
     /// (I06).
     SuspectedRefusal,
-    /// Like [`Reason::SuspectedRefusal`], for a message that is larger than all accepted ones. Later
-    /// messages of its topic pass it while it is deferred (I36).
+    /// Like [`Reason::SuspectedRefusal`], for a message that is larger than all accepted ones, or that
+    /// needs longer than the keep-alive. Later messages of its topic pass it while it is deferred (I36).
     SuspectedTooLarge,
     /// The message expired while it waited.
     Expired,

@@ -9,14 +9,15 @@ use std::time::Duration;
 
 use crate::{
     AckPacket, Answers, BindingKey, BoxFuture, InvalidTemplate, Message, Outage, PluginSettings,
-    QoS, Reason, ReasonCode, ReconnectOutcome, Refusal, Reply, Template, TemplateValue, Topic,
+    QoS, Quantity, Reason, ReasonCode, ReconnectOutcome, Refusal, Reply, Template, TemplateValue,
+    Topic,
 };
 
 /// A session that publishes messages to a broker, or to another system.
 ///
 /// ```text
 ///   send([a, b, c]) ──admitted──► the reply of each message: in any order, exactly once
-///        order of admission = order on the wire
+///        for each sender, order of admission = order on the wire
 /// ```
 ///
 /// Publishing has two steps, so that many messages can be in flight and still stay in order.
@@ -37,6 +38,7 @@ use crate::{
 ///   their order.
 /// - When a connection ends, each unanswered message that it carried completes at once with
 ///   [`Answer::Unanswered`]. The sink never sends a message again after its answer.
+/// - Each [`Answer::AwaitsConfirmation`] is confirmed, or else reported when its connection ends.
 /// - The number of unanswered messages never exceeds the broker's Receive Maximum.
 /// - A message that this broker can never accept is refused locally, before it is sent (I05).
 /// - The sink never counts attempts and never gives up a message (I19).
@@ -44,17 +46,19 @@ pub trait Sink: Send + Sync + fmt::Debug {
     /// Admits the messages in their order, and waits for places in the window where necessary. A
     /// message that is not admitted has its [`AdmissionError`] when the call completes.
     ///
-    /// If one task makes all calls, messages are sent in the order of the calls. The call never waits
+    /// The messages of one [sender](Reply::sender) are sent in the order of its calls. The call never waits
     /// for a connection: all remaining messages get [`AdmissionError::LinkDown`].
     fn send(&self, run: Vec<Publication>) -> BoxFuture<'_, ()>;
 
-    /// How many messages [`Sink::send`] would probably admit without waiting. The caller keeps further
-    /// messages, so that they can still be stored, expire or be passed.
-    fn room(&self) -> usize {
-        1
+    /// How many messages, and how many bytes, one call of [`Sink::send`] should get. A run ends with
+    /// the message that reaches one of them. The caller keeps further messages, so that they can still be
+    /// stored, expire or be passed.
+    fn room(&self) -> Quantity {
+        Quantity::default()
     }
 
-    /// [Sends](Sink::send) a single message. Completes when it is admitted.
+    /// [Sends](Sink::send) a single message. Completes when it is admitted. A message of QoS 0 gets
+    /// [`Answer::WRITTEN`].
     fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<AnswerFuture, AdmissionError>> {
         let mut answers = Answers::default();
         let reply = answers.reply(0);
@@ -67,13 +71,18 @@ pub trait Sink: Send + Sync + fmt::Debug {
             let answer: AnswerFuture = Box::pin(async move {
                 poll_fn(|cx| answers.poll_ready(cx)).await;
                 let answer = answers.take().find_map(|(_, result)| result.ok());
-                answer.unwrap_or(Answer::Unanswered(Unanswered::NeverSent))
+                match answer {
+                    Some(Answer::AwaitsConfirmation(_)) => Answer::WRITTEN,
+                    Some(answer) => answer,
+                    None => Answer::Unanswered(Unanswered::NeverSent),
+                }
             });
             Ok(answer)
         })
     }
 
-    /// Answers the admitted messages of a binding that are not sent yet with [`Unanswered::Recalled`].
+    /// A binding needs its answers now. The sink may answer the admitted messages that are not sent yet with
+    /// [`Unanswered::Recalled`], and asks the destination to confirm each [`Answer::AwaitsConfirmation`].
     fn recall(&self, binding: &BindingKey) {
         let _ = binding;
     }
@@ -331,7 +340,10 @@ pub enum Answer {
         /// The pause that the destination asks for.
         retry_after: Option<Duration>,
     },
-    /// An MQTT broker has answered. For QoS 0, the message was written to the socket.
+    /// A message of QoS 0 was written to the socket, and must not be sent again. A
+    /// [`Confirmation`](crate::Confirmation) with this number follows.
+    AwaitsConfirmation(u64),
+    /// An MQTT broker has answered.
     Answered {
         /// The packet that answered.
         by: AckPacket,
@@ -354,6 +366,13 @@ pub enum Answer {
 }
 
 impl Answer {
+    /// Like [`Answer::AwaitsConfirmation`], if no confirmation follows.
+    pub const WRITTEN: Self = Self::Answered {
+        by: AckPacket::Written,
+        code: ReasonCode::SUCCESS,
+        reason_string: None,
+    };
+
     /// Whether this answer is final, so that the message is not sent again. Only for destinations
     /// without MQTT reason codes.
     pub const fn is_final(&self) -> bool {
@@ -373,7 +392,9 @@ impl Answer {
             | Self::Overloaded { detail, .. } => Some(detail),
             Self::Failed { detail, .. } => detail.as_mut(),
             Self::Answered { reason_string, .. } => reason_string.as_mut(),
-            Self::Accepted | Self::Skipped | Self::Unanswered(_) => None,
+            Self::Accepted | Self::Skipped | Self::AwaitsConfirmation(_) | Self::Unanswered(_) => {
+                None
+            }
         }
     }
 }
@@ -386,6 +407,9 @@ pub enum Unanswered {
     /// The message was not sent, although the link is up: an older message of its key has to be sent
     /// again, the binding has [recalled](Sink::recall) it, or it has expired in a buffer of the sink.
     Recalled,
+    /// The message was not sent, because the broker has closed the connection twice before a message of
+    /// this size had crossed the line.
+    TooSlow,
     /// Some or all of the message was written to the socket: the broker may have it.
     MayHaveBeenSent,
     /// Like [`Unanswered::MayHaveBeenSent`], but the connection ended because the session was no

@@ -561,6 +561,12 @@ impl Quantity {
     /// About how many bytes a record needs in addition to its message.
     const RECORD_OVERHEAD: u64 = 80;
 
+    /// No limit.
+    pub const MAX: Self = Self {
+        entries: u64::MAX,
+        bytes: u64::MAX,
+    };
+
     /// One entry of this size.
     pub const fn one(bytes: u64) -> Self {
         Self { entries: 1, bytes }

@@ -36,8 +36,8 @@ pub use route::response_topic::ResponseTopic;
 pub use route::settings::{BindingSection, RouteDirection, RouteSection, SourceSection};
 pub use route::spec::{
     ArchivePolicy, BindingSpec, CatchUp, CatchUpOrder, DeadLetterBounds, DeferralSpec,
-    DeliveryMode, DurableStep, OnDeadLettersFull, OnExpired, OnFull, Qos0Policy, QueueBounds,
-    ReplayPolicy, RetainPolicy, RouteSpec, StepSpec, is_state_queue,
+    DeliveryMode, DurableStep, KeepPolicy, OnDeadLettersFull, OnExpired, OnFull, Qos0Policy,
+    QueueBounds, ReplacementKey, ReplayPolicy, RetainPolicy, RouteSpec, StepSpec, is_state_queue,
 };
 pub use runtime::{
     OfflineRuntime, Runtime, RuntimeFailure, RuntimeParts, RuntimeStartError, ShutdownReport,

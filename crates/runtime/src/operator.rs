@@ -13,7 +13,7 @@ pub use crate::delivery::binding::{
     BindingPurge, GiveUpError, InjectError, RunningBinding, inject,
 };
 pub use crate::delivery::lane::{
-    DeliveryPath, DeliveryProgress, LaneConfig, WatchReceiver, WatchResult,
+    DeliveryProgress, LaneConfig, Reachability, WatchReceiver, WatchResult,
 };
 use crate::delivery::queues::{BindingQueues, NewestValues};
 use crate::memory::RuntimeMemory;

@@ -107,7 +107,7 @@ pub struct MessagePath {
 pub enum MessageOutcome {
     /// The destination accepted it.
     Delivered,
-    /// It was sent with QoS 0, which has no answer.
+    /// It was sent with QoS 0, which has no verdict, and the broker has read it.
     Sent,
     /// It became a dead letter.
     DeadLetter(Reason),
@@ -163,12 +163,16 @@ pub enum DropPolicy {
     Purged,
     /// The destination already had this message, or a newer one.
     Skipped,
+    /// A newer message of the same key has arrived, and `queue.keep` is `newest`.
+    Replaced,
+    /// The message was sent with QoS 0, and the connection ended before the broker had confirmed it.
+    Unconfirmed,
     /// This step has dropped the message.
     Step(StepId),
 }
 
 impl DropPolicy {
-    const ALL: [Self; 8] = [
+    const ALL: [Self; 10] = [
         Self::Oldest,
         Self::Newest,
         Self::Expired,
@@ -177,6 +181,8 @@ impl DropPolicy {
         Self::Qos0,
         Self::Purged,
         Self::Skipped,
+        Self::Replaced,
+        Self::Unconfirmed,
     ];
 
     /// The name in metrics. The API and the trail use `Display`, which also says which step it was.
@@ -190,6 +196,8 @@ impl DropPolicy {
             Self::Qos0 => "drop_qos0",
             Self::Purged => "purged",
             Self::Skipped => "skipped",
+            Self::Replaced => "replaced",
+            Self::Unconfirmed => "unconfirmed",
             Self::Step(_) => "step",
         }
     }
@@ -208,6 +216,11 @@ impl DropPolicy {
             Self::DeadLettersFull => "there was no room for more dead letters",
             Self::Qos0 => "the destination was not connected, and queue.qos0 is drop",
             Self::Purged => "an operator has deleted it",
+            Self::Replaced => "a newer message has replaced it, because queue.keep is newest",
+            Self::Unconfirmed => {
+                "unconfirmed: it was sent with QoS 0 and may be lost, because the connection ended \
+                 before the broker had confirmed it"
+            }
         })
     }
 }

@@ -186,6 +186,8 @@ pub struct SessionInfo {
     pub writer_id: Option<String>,
     /// The consumer group, if the protocol has groups.
     pub group: Option<String>,
+    /// Whether the server keeps messages for the bridge without a time limit, as in a queue or a stream.
+    pub keeps_messages: bool,
     /// Whether messages have a QoS and a retain flag.
     pub has_qos: bool,
     /// The preset and the declared limits that apply: fields with their values.

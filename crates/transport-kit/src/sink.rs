@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use bridge_core::{
     BindingKey, BoxFuture, Clock, ConnectionLimits, LinkState, Outage, Permit, Publication, QoS,
-    ReconnectOutcome, Sink,
+    Quantity, ReconnectOutcome, Sink,
 };
 use futures_util::FutureExt as _;
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
@@ -127,8 +127,8 @@ impl Sink for BatchSink {
         Box::pin(std::future::ready(()))
     }
 
-    fn room(&self) -> usize {
-        usize::MAX
+    fn room(&self) -> Quantity {
+        Quantity::MAX
     }
 
     fn recall(&self, binding: &BindingKey) {

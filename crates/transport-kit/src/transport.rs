@@ -80,6 +80,11 @@ pub trait Transport: Send + Sync + fmt::Debug + 'static {
         None
     }
 
+    /// Whether messages wait at the server while the bridge is not connected.
+    fn keeps_messages(&self, settings: &SessionSettings<Self::Options>) -> bool {
+        self.group(settings).is_some()
+    }
+
     /// What `mqtt-bridge check --connect` should say about things that it cannot check.
     fn advice(&self, roles: Roles) -> Option<&'static str> {
         let _ = roles;

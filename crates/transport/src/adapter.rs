@@ -51,6 +51,7 @@ impl Session for SessionConfig {
             reader_id: roles.source.then(|| self.client_id.clone()),
             writer_id: roles.destination.then(|| writer_id.clone()),
             group: None,
+            keeps_messages: false,
             has_qos: true,
             limits: self.limit_fields(),
         }

@@ -452,6 +452,13 @@ impl BrokerProbe<'_> {
             self.report
                 .findings
                 .push(problem(text, &["connections: 1"]));
+        } else if !self.is_bridges_session {
+            let text = format!(
+                "{} connections at a time work with the client ids of this check; those of the bridge, which \
+                 end in `-c2`, `-c3` and so on, were not tried",
+                first.connections
+            );
+            self.report.findings.push(note(text, &[]));
         }
         join_all(clients.iter_mut().map(ProbeClient::disconnect)).await;
     }

@@ -21,17 +21,19 @@ mod reading;
 mod shared_client;
 pub(crate) mod status;
 
+use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::io::{self, IoSlice};
 use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use bridge_core::{Answer, ConnectionLimits, ReasonCode, Unanswered};
+use bridge_core::{Answer, Confirmation, ConnectionLimits, ReasonCode, Unanswered};
 use bridge_mqtt::{
-    AckTicket, ClientEvent, ConnAck, Connect, ConnectionParams, Decoder, KeepAliveStatus,
-    OutputBuffer, Protocol, ProtocolViolation, Publish,
+    AckTicket, Bottleneck, Client, ClientEvent, ConnAck, Connect, ConnectionParams, Decoder,
+    KeepAliveStatus, OutputBuffer, Protocol, ProtocolViolation, Publish,
 };
 use bytes::BytesMut;
 use tokio::io::AsyncWrite;
@@ -43,7 +45,7 @@ use crate::connection::close_cause::CloseFacts;
 use crate::connection::connector::BrokerConnector;
 use crate::connection::status::StatusPublisher;
 use crate::dial::gate::ConnectionPermit;
-use crate::dial::{BrokerStream, SocketHandle};
+use crate::dial::{BrokerStream, SocketHandle, TcpCounts, TcpProgress};
 use crate::stats::{ConnectedGuard, Counters};
 use crate::{Oversized, SessionConfig};
 
@@ -125,8 +127,8 @@ pub(crate) struct MqttConnection<R: MessageHandler> {
     counters: Arc<Counters>,
     config: Arc<SessionConfig>,
     stream: BrokerStream,
-    /// A second handle to the socket, for an orderly disconnect.
-    shutdown_handle: Option<SocketHandle>,
+    /// A second handle to the socket, for its options and counts, and for an orderly disconnect.
+    socket: Option<SocketHandle>,
     pass: ConnectionPermit,
     decoder: Decoder,
     input: BytesMut,
@@ -137,6 +139,12 @@ pub(crate) struct MqttConnection<R: MessageHandler> {
     written: u64,
     /// When the first and the last QoS 0 message was written.
     written_off: Option<(Instant, Instant)>,
+    /// One element for each written QoS 0 message that the broker has not confirmed, in their order.
+    confirmations: VecDeque<Option<Confirmation>>,
+    /// The counts of TCP at the latest check of the deadlines, and how many bytes were read by then.
+    tcp_counts: Option<(TcpCounts, u64)>,
+    /// See [`Client::bottleneck`].
+    bottleneck: Option<Bottleneck>,
     unflushed: bool,
     /// The last poll has let the other tasks run before it wrote.
     has_yielded: bool,
@@ -221,7 +229,7 @@ impl<R: MessageHandler> MqttConnection<R> {
             receive: Some(receive),
             counters: Arc::clone(connector.counters()),
             stream: way.stream,
-            shutdown_handle: Some(held),
+            socket: Some(held),
             pass: connector.pass().clone(),
             decoder: Decoder::new(config.protocol, declared, config.max_packet_size),
             input: BytesMut::new(),
@@ -230,6 +238,9 @@ impl<R: MessageHandler> MqttConnection<R> {
             output: OutputBuffer::default(),
             written: 0,
             written_off: None,
+            confirmations: VecDeque::new(),
+            tcp_counts: None,
+            bottleneck: None,
             unflushed: false,
             has_yielded: false,
             write_error: None,
@@ -407,9 +418,19 @@ impl<R: MessageHandler> MqttConnection<R> {
             let (first, _) = self.written_off.unwrap_or((now, now));
             self.written_off = Some((first, now));
         }
-        for claim in written {
-            claim.complete(shared_client::WRITTEN, &self.counters);
+        let confirmations = written.into_iter().map(|it| it.written(&self.counters));
+        self.confirmations.extend(confirmations);
+    }
+
+    /// Reports the QoS 0 messages that the broker has read.
+    fn report_confirmed(&mut self) {
+        if self.confirmations.is_empty() {
+            return;
         }
+        let unconfirmed = usize::try_from(self.line.unconfirmed_qos0()).unwrap_or(usize::MAX);
+        let confirmed = self.confirmations.len().saturating_sub(unconfirmed);
+        let confirmed = self.confirmations.drain(..confirmed).flatten();
+        confirmed.for_each(Confirmation::confirm);
     }
 
     fn on_write_error(&mut self, error: io::Error) {
@@ -449,6 +470,7 @@ impl<R: MessageHandler> MqttConnection<R> {
             return Ok(true);
         }
         let now = self.line.now();
+        self.report_tcp_progress(now);
         let pulse = self.line.lock().check_deadlines(now, self.listening);
         let after = self.config.answer_timeout;
         let due = match pulse {
@@ -471,6 +493,24 @@ impl<R: MessageHandler> MqttConnection<R> {
         Ok(true)
     }
 
+    /// Reports the progress that only TCP shows. After a lost segment, nothing can be read until it was sent
+    /// again, and a buffer that is full takes no further write for a long time.
+    fn report_tcp_progress(&mut self, now: Duration) {
+        let counts = self.socket.as_ref().and_then(SocketHandle::tcp_counts);
+        let latest = counts.map(|counts| (counts, self.stream.received()));
+        let earlier = std::mem::replace(&mut self.tcp_counts, latest);
+        // If bytes were read, they say more: they may be only pings of WebSocket.
+        let silent = earlier
+            .zip(latest)
+            .filter(|(earlier, latest)| earlier.1 == latest.1);
+        match silent.and_then(|((earlier, _), (latest, _))| latest.progress_since(earlier)) {
+            Some(TcpProgress::Received) => self.line.lock().bytes_received(now),
+            Some(TcpProgress::Sent) => self.line.lock().write_progressed(now),
+            None => return,
+        }
+        self.line.fragments.fetch_add(1, Ordering::Relaxed);
+    }
+
     fn is_all_written(&self) -> bool {
         self.output.is_empty() && !self.unflushed && !self.line.lock().has_output()
     }
@@ -479,13 +519,28 @@ impl<R: MessageHandler> MqttConnection<R> {
         if self.cause != Unanswered::TimedOut {
             self.cause = self.facts().verdict(&disconnect_reason);
         }
+        if disconnect_reason.may_be_keep_alive_timeout()
+            && self.line.with_client(Client::closed_by_broker)
+        {
+            // The client has noted the size, so the bindings need not search for the message.
+            self.cause = Unanswered::Interrupted;
+            warn!(
+                event = "message_unfinished",
+                session = %self.config.name,
+                broker = %self.config.brokers,
+                "the broker closed the connection while a large message was crossing the line. The \
+                 bridge guesses that the message needs longer than the broker waits for a packet: \
+                 raise `keep_alive` of the session. If this happens again, such messages are deferred"
+            );
+        }
         disconnect_reason
     }
 }
 
 impl<R: MessageHandler> Drop for MqttConnection<R> {
     fn drop(&mut self) {
-        let unconfirmed = self.line.lock().unconfirmed_qos0();
+        self.report_confirmed();
+        let unconfirmed = self.line.unconfirmed_qos0();
         if unconfirmed > 0 {
             self.counters.unconfirmed_qos0.add(unconfirmed);
             warn!(
@@ -494,13 +549,13 @@ impl<R: MessageHandler> Drop for MqttConnection<R> {
                 broker = %self.config.brokers,
                 messages = unconfirmed,
                 "the connection ended before the broker had confirmed these QoS 0 messages; they \
-                 count as delivered, but may be lost; use QoS 1 for messages that must arrive"
+                 may be lost, and count as `unconfirmed`; use QoS 1 for messages that must arrive"
             );
         }
         // The link must be down before a publisher learns that its answer will not arrive.
         self.receive = None;
         self.window_permits.close();
-        if let Some(held) = self.shutdown_handle.take() {
+        if let Some(held) = self.socket.take() {
             held.close_unread(&self.pass);
         }
         let unanswered = self.line.lock().disconnected(self.written);

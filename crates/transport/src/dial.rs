@@ -7,6 +7,7 @@ pub(crate) mod gate;
 pub(crate) mod keys;
 mod socket;
 mod stream;
+mod tcp_counts;
 mod websocket;
 
 use std::sync::Arc;
@@ -24,6 +25,7 @@ use socket::{Io, Socket};
 pub(crate) use fault::{EndpointError, EndpointFault};
 pub(crate) use socket::SocketHandle;
 pub(crate) use stream::BrokerStream;
+pub(crate) use tcp_counts::{TcpCounts, TcpProgress};
 
 /// The options for opening a connection.
 #[derive(Debug, Clone)]

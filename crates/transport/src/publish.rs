@@ -7,10 +7,12 @@
 //! next connection, because the broker already has the message. If the caller publishes this
 //! message again, it gets the answer of that exchange.
 
+mod dependent;
 mod packet;
 pub(crate) mod pool;
 mod publish_handle;
 mod state_loss;
+mod turns;
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -18,7 +20,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bridge_core::{
-    BoxFuture, Clock, LinkState, Outage, Permit, Publication, QoS, ReconnectOutcome, Sink,
+    BindingKey, BoxFuture, Clock, LinkState, Outage, Permit, Publication, QoS, Quantity,
+    ReconnectOutcome, Sink,
 };
 use bridge_mqtt::{AckTicket, ConnectionParams, Publish};
 use parking_lot::{Mutex, MutexGuard};
@@ -37,6 +40,7 @@ use crate::session::{CloseReason, ConnectedBroker, MqttSession, SessionRole};
 use crate::stats::Counters;
 use crate::{Protocol, SessionConfig, SessionKind, SessionStats};
 
+use dependent::DependentRole;
 use publish_handle::{PublishHandle, link_down};
 use state_loss::StateLossDetector;
 
@@ -89,7 +93,7 @@ pub(crate) struct WriterShared {
 impl MqttWriter {
     /// Starts connecting. Must be called within a tokio runtime.
     pub fn start(config: SessionConfig, identity: WriterIdentity, clock: Arc<dyn Clock>) -> Self {
-        Self::begin(config, identity, clock, None)
+        Self::begin(config, identity, clock, None, Vec::new())
     }
 
     /// Like [`MqttWriter::start`], for a session that only connects while `permit` permits it.
@@ -100,14 +104,16 @@ impl MqttWriter {
         clock: Arc<dyn Clock>,
         permit: Arc<dyn Permit>,
     ) -> Self {
-        Self::begin(config, identity, clock, Some(permit))
+        Self::begin(config, identity, clock, Some(permit), Vec::new())
     }
 
+    /// The writer is connected only while all writers of `depends_on` are.
     fn begin(
         config: SessionConfig,
         identity: WriterIdentity,
         clock: Arc<dyn Clock>,
         permit: Option<Arc<dyn Permit>>,
+        depends_on: Vec<Arc<WriterShared>>,
     ) -> Self {
         let config = Arc::new(config);
         let counters = Arc::new(Counters::default());
@@ -131,7 +137,7 @@ impl MqttWriter {
             permit,
         );
         let shared = WriterShared::new(config, counters, line, role.clone());
-        let side = WriterRole(Arc::clone(&shared));
+        let side = DependentRole::new(WriterRole(Arc::clone(&shared)), depends_on);
         let task = SessionTask::spawn(shared.config.name.clone(), role, clock, |cancel| {
             session.run(side, cancel)
         });
@@ -161,17 +167,26 @@ impl MqttWriter {
 
 impl Sink for MqttWriter {
     fn send(&self, run: Vec<Publication>) -> BoxFuture<'_, ()> {
+        let now = self.shared.line.now();
         Box::pin(async move {
             match self.shared.publish_handle() {
-                Some(publish_handle) => publish_handle.send(&self.shared, run).await,
+                Some(publish_handle) => publish_handle.send(&self.shared, run, now).await,
                 None => link_down(run.into_iter().map(|publication| publication.reply)),
             }
         })
     }
 
-    fn room(&self) -> usize {
+    fn room(&self) -> Quantity {
         let publish_handle = self.shared.publish_handle();
-        publish_handle.map_or(0, |it| it.room(&self.shared.line))
+        publish_handle.map_or_else(Quantity::default, |it| it.room(&self.shared.line))
+    }
+
+    fn recall(&self, _: &BindingKey) {
+        self.shared.line.request_confirmation();
+    }
+
+    fn transfer_time(&self) -> Duration {
+        self.shared.line.transfer_time()
     }
 
     fn link(&self) -> LinkState {

@@ -63,7 +63,8 @@ struct MqttSessionSection {
     /// form no loop without the bit.
     bridge_bit_fallback: bool,
     /// After this time without a packet, the bridge checks with a ping whether the broker still
-    /// answers; whole seconds.
+    /// answers, and it waits as long for the answer; raise it for a line with long gaps, and above the
+    /// time that the largest message needs; whole seconds.
     #[schemars(transform = duration("1s", "18h12m15s"), extend("default" = "30s"))]
     keep_alive: Duration,
     /// How long the broker may take to answer a message, once it has read it and has answered the

@@ -15,8 +15,8 @@ use bridge_core::{
     Topic, TopicFilter,
 };
 use bridge_runtime::{
-    BindingSpec, CatchUpOrder, DeliveryMode, OnDeadLettersFull, OnExpired, OnFull, RetainPolicy,
-    RouteSpec,
+    BindingSpec, CatchUpOrder, DeliveryMode, KeepPolicy, OnDeadLettersFull, OnExpired, OnFull,
+    RetainPolicy, RouteSpec,
 };
 use bridge_service::{Config, session_use};
 use bridge_transport_kit::SessionInfo;
@@ -307,6 +307,18 @@ impl<'a> Explanation<'a> {
                     binding.deferral.max_entries,
                     show_size(binding.deferral.max_bytes),
                 );
+                if binding.queue.keep == KeepPolicy::Newest {
+                    let _ = writeln!(
+                        out,
+                        "      a waiting message is replaced by a newer one of its key"
+                    );
+                }
+                if let Some((_, count)) = sink.limits.iter().find(|(it, _)| *it == "connections") {
+                    let _ = writeln!(
+                        out,
+                        "      {count} connections: only each topic keeps its order"
+                    );
+                }
                 if let Some(late) = catch_up(binding) {
                     let _ = writeln!(out, "      after an outage: {late}");
                 }

@@ -21,7 +21,7 @@ macro_rules! recipes {
 }
 
 const RECIPES: &[(&str, &str)] = recipes! {
-    "": "averages" "energy" "events" "fan-out" "fleet-centre" "fleet-gateway" "folder" "http" "influxdb"
+    "": "averages" "commands" "energy" "events" "fan-out" "fleet-centre" "fleet-gateway" "folder" "http" "influxdb"
         "kafka" "metered-cloud" "metered-plant" "minimal" "nats" "outbox" "postgres" "rabbitmq" "redis-pubsub"
         "redis" "s3" "two-way" "webhook";
     "devices/": "esphome" "shelly" "sparkplug" "tasmota" "things-stack" "zigbee2mqtt";

@@ -6,6 +6,7 @@ mod content;
 mod fan_out;
 mod restart;
 mod shutdown;
+mod slow_lines;
 mod third_party_client;
 mod timeouts;
 mod topic_mapping;

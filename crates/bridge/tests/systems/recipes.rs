@@ -241,6 +241,22 @@ async fn a_metered_line_carries_every_change_in_a_tenth_of_the_bytes_of_the_read
 }
 
 #[tokio::test]
+async fn a_command_whose_deadline_has_passed_is_dropped_and_find_says_why() {
+    let (plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
+    let ports = [(PLANT, plant.port()), (CLOUD, cloud.port())];
+    let recipe = Recipe::run(PROGRAM, "commands.yaml", &ports).await;
+    let mut reader = subscriber(&plant, "commands/#").await;
+
+    publish_as_in("docs/src/commands.md", &[&plant, &cloud]).await;
+
+    let arrived = next(&mut reader, 1).await;
+    assert!(arrived[0].contains("close"), "{arrived:?}");
+    recipe
+        .finds("commands/valve", &["route.1.filter did not let it pass"])
+        .await;
+}
+
+#[tokio::test]
 async fn a_later_reading_closes_a_window_and_find_names_the_result_of_a_reading() {
     let (plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
     let recipe = Recipe::run(

@@ -282,7 +282,7 @@ impl fmt::Display for MessageLocation {
                 }
                 MessageOutcome::Sent => {
                     let took = DisplayDuration(*took);
-                    write!(f, "sent with QoS 0 (no answer) {ended} after {took}")
+                    write!(f, "sent with QoS 0 {ended} after {took}")
                 }
                 // The alternate form is for a caller that knows what happened later.
                 MessageOutcome::DeadLetter(reason) if f.alternate() => {

@@ -1,6 +1,7 @@
 //! Where a [`Sink`](crate::Sink) puts its answers, and where its caller takes them.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll, Waker};
 
 use parking_lot::{Mutex, MutexGuard};
@@ -25,22 +26,36 @@ pub type SendResult = Result<Answer, AdmissionError>;
 #[derive(Debug, Default)]
 pub struct Answers {
     shared: Arc<Mutex<AnswerList>>,
+    sender: u64,
     replies: u64,
     /// `take` swaps this with the shared list, to reuse both allocations.
     spare: Vec<NumberedAnswer>,
+    /// The confirmations for answers that the caller has taken.
+    confirmations: Vec<(u64, bool)>,
 }
 
 /// The right to answer one message. Dropping it unused answers [`Unanswered::Interrupted`].
 #[derive(Debug)]
 pub struct Reply {
     to: Option<Arc<Mutex<AnswerList>>>,
+    sender: u64,
     number: u64,
     tag: usize,
+}
+
+/// The right to confirm that the destination has read a message of QoS 0: see [`Answer::AwaitsConfirmation`].
+/// Dropping it unused says that the message may be lost.
+#[derive(Debug)]
+pub struct Confirmation {
+    to: Option<Arc<Mutex<AnswerList>>>,
+    number: u64,
+    is_confirmed: bool,
 }
 
 #[derive(Debug, Default)]
 struct AnswerList {
     ready: Vec<NumberedAnswer>,
+    confirmations: Vec<(u64, bool)>,
     caller: Option<Waker>,
     is_abandoned: bool,
     /// The tasks that wait for `is_abandoned`.
@@ -58,20 +73,29 @@ struct NumberedAnswer {
 // === impl Answers ===
 
 impl Answers {
+    /// The answers for a caller with a [`Reply::sender`] of its own.
+    pub fn for_new_sender() -> Self {
+        static SENDERS: AtomicU64 = AtomicU64::new(1);
+        let mut answers = Self::default();
+        answers.sender = SENDERS.fetch_add(1, Ordering::Relaxed);
+        answers
+    }
+
     /// The reply for the next message. Its answer comes back with `tag`.
     pub fn reply(&mut self, tag: usize) -> Reply {
         self.replies += 1;
         Reply {
             to: Some(self.shared.clone()),
+            sender: self.sender,
             number: self.replies,
             tag,
         }
     }
 
-    /// Ready if an answer is there.
+    /// Ready if an answer or a confirmation is there.
     pub fn poll_ready(&self, cx: &mut Context<'_>) -> Poll<()> {
         let mut list = lock(&self.shared);
-        if !list.ready.is_empty() {
+        if !(list.ready.is_empty() && list.confirmations.is_empty()) {
             return Poll::Ready(());
         }
         list.caller = Some(cx.waker().clone());
@@ -81,15 +105,27 @@ impl Answers {
     /// The answers that are there, in the order of their [replies](Self::reply). So messages that are
     /// refused together become dead letters in their order.
     pub fn take(&mut self) -> impl Iterator<Item = (usize, SendResult)> {
-        std::mem::swap(&mut lock(&self.shared).ready, &mut self.spare);
+        let mut list = lock(&self.shared);
+        std::mem::swap(&mut list.ready, &mut self.spare);
+        self.confirmations.append(&mut list.confirmations);
+        drop(list);
         self.spare.sort_unstable_by_key(|answer| answer.number);
         self.spare.drain(..).map(|it| (it.tag, it.result))
+    }
+
+    /// The confirmations that were there at the latest [`Self::take`]: the number of an
+    /// [`Answer::AwaitsConfirmation`], and whether the destination has read that message.
+    pub fn take_confirmations(&mut self) -> impl Iterator<Item = (u64, bool)> {
+        self.confirmations.drain(..)
     }
 
     /// Frees the unused capacity after a burst, if more than `capacity` answers are allocated.
     pub fn shrink_to(&mut self, capacity: usize) {
         self.spare.shrink_to(capacity);
-        lock(&self.shared).ready.shrink_to(capacity);
+        self.confirmations.shrink_to(capacity);
+        let mut list = lock(&self.shared);
+        list.ready.shrink_to(capacity);
+        list.confirmations.shrink_to(capacity);
     }
 
     /// The first admission error, without removing any answer.
@@ -121,6 +157,22 @@ impl Reply {
     /// Like [`Reply::send`]. `guard` is dropped when the caller has taken the answer, or has ended.
     pub fn send_guarded(mut self, answer: Answer, guard: Option<Arc<()>>) {
         self.push(Ok(answer), guard);
+    }
+
+    /// Answers with [`Answer::AwaitsConfirmation`]. The confirmation has to follow.
+    pub fn written(self) -> Confirmation {
+        let confirmation = Confirmation {
+            to: self.to.clone(),
+            number: self.number,
+            is_confirmed: false,
+        };
+        self.send(Ok(Answer::AwaitsConfirmation(confirmation.number)));
+        confirmation
+    }
+
+    /// Identifies the caller, so that a sink can let its callers take turns.
+    pub const fn sender(&self) -> u64 {
+        self.sender
     }
 
     /// Whether the caller does not wait for the answer any more.
@@ -165,6 +217,28 @@ impl Drop for Reply {
     }
 }
 
+// === impl Confirmation ===
+
+impl Confirmation {
+    /// The destination has read the message.
+    pub fn confirm(mut self) {
+        self.is_confirmed = true;
+    }
+}
+
+impl Drop for Confirmation {
+    fn drop(&mut self) {
+        let Some(to) = self.to.take() else { return };
+        let mut list = lock(&to);
+        if !list.is_abandoned {
+            list.confirmations.push((self.number, self.is_confirmed));
+        }
+        let caller = list.caller.take();
+        drop(list);
+        caller.into_iter().for_each(Waker::wake);
+    }
+}
+
 fn lock(list: &Mutex<AnswerList>) -> MutexGuard<'_, AnswerList> {
     list.lock()
 }
@@ -197,6 +271,22 @@ mod tests {
         let interrupted = Answer::Unanswered(Unanswered::Interrupted);
         let taken: Vec<_> = answers.take().collect();
         assert_eq!(taken, [(1, Ok(Answer::Accepted)), (2, Ok(interrupted))]);
+    }
+
+    #[test]
+    fn a_confirmation_never_comes_before_its_answer_and_a_dropped_one_says_unconfirmed() {
+        let mut answers = Answers::default();
+        let [read, lost] = [7, 7].map(|tag| answers.reply(tag).written());
+        read.confirm();
+        drop(lost);
+        assert_eq!(answers.take_confirmations().count(), 0);
+        let taken: Vec<_> = answers.take().collect();
+        assert_eq!(
+            taken,
+            [1, 2].map(|it| (7, Ok(Answer::AwaitsConfirmation(it))))
+        );
+        let confirmations: Vec<_> = answers.take_confirmations().collect();
+        assert_eq!(confirmations, [(1, true), (2, false)]);
     }
 
     #[test]

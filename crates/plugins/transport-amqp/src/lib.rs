@@ -124,6 +124,10 @@ impl Transport for Amqp {
         }
     }
 
+    fn keeps_messages(&self, _: &AmqpSettings) -> bool {
+        true
+    }
+
     fn advice(&self, roles: Roles) -> Option<&'static str> {
         Some(if roles.source {
             "a quorum queue drops a message after 20 lost connections or restarts of its consumers: set `delivery-limit` to -1, or give it a dead letter exchange"

@@ -23,12 +23,14 @@ mod operator;
 mod prefetcher;
 mod reading;
 pub(crate) mod refusal_log;
+mod replacing;
 mod reporter;
 mod status;
 mod steps;
 mod store_writer;
 mod storing;
 mod timer;
+mod unconfirmed;
 mod verdict;
 mod watch;
 
@@ -46,12 +48,16 @@ use bridge_trail::DropPolicy;
 pub use self::config::LaneConfig;
 use self::lifecycle::LaneLifecycle;
 use self::prefetcher::Prefetcher;
+use self::replacing::NewestEntries;
 pub(crate) use self::reporter::LanePhase;
 use self::reporter::Reporter;
 pub(crate) use self::status::LaneStatus;
-pub use self::status::{DeliveryPath, DeliveryProgress};
+pub use self::status::{DeliveryProgress, Reachability};
 use self::store_writer::StoreWriter;
+use self::unconfirmed::UnconfirmedMessages;
+pub(crate) use self::verdict::TOO_LARGE;
 pub use self::watch::{WatchReceiver, WatchResult};
+use crate::BindingSpec;
 use crate::delivery::order::{
     DeferralId, Deferrals, DeliveryState, EntryGroup, EntryHandle, EntryOrigin, HeadStatus,
     KeyClass, LaneEntries, LaneEntry, Scheduler, StorageState,
@@ -112,6 +118,9 @@ pub(crate) struct Lane {
     scheduler: Scheduler,
     deferrals: Deferrals,
     head: HeadStatus,
+    /// Only with `queue.keep: newest`.
+    newest: Option<NewestEntries>,
+    unconfirmed: UnconfirmedMessages,
     // The policies.
     settings: PolicySettings,
     blame: Box<dyn Blame>,
@@ -157,6 +166,8 @@ impl Lane {
             deferrals: Deferrals::default(),
             window: SendWindow::default(),
             head: HeadStatus::default(),
+            newest: NewestEntries::of(&config),
+            unconfirmed: UnconfirmedMessages::default(),
             prefetcher: Prefetcher::new(usage),
             writer: StoreWriter::default(),
             reporter: Reporter::new(config.clone()),
@@ -192,6 +203,7 @@ impl Lane {
             self.review_excess(usage);
             self.leave_superseded();
             self.leave_after_reload();
+            self.review_newest();
             self.offer_next(offers, usage);
         }
         // Choose a write only when no effect is pending. A pending effect may change the usage of
@@ -279,6 +291,7 @@ impl Lane {
     /// The queue has entries from another replica now, which may be older than those that were read.
     pub(crate) fn rewind(&mut self, usage: &StoreUsage) {
         self.prefetcher.rewind();
+        self.newest = NewestEntries::of(&self.config);
         self.adopted = usage.adopted;
     }
 
@@ -312,6 +325,10 @@ impl Lane {
         let before = std::mem::replace(&mut self.config, config);
         self.reporter.reconfigure(self.config.clone());
         self.settings = self.config.policy_settings();
+        let keys = |spec: &BindingSpec| (spec.queue.keep, spec.retain);
+        if keys(&before.spec) != keys(&self.config.spec) {
+            self.newest = NewestEntries::of(&self.config);
+        }
         // Messages that wait in the sink for their batch still have the old, longer `linger`.
         // Recall them, so that they are offered again with the new one.
         if self.config.spec.envelope.linger() < before.spec.envelope.linger() {
@@ -344,6 +361,7 @@ impl Lane {
         (self.prefetcher, self.adopted) = (Prefetcher::new(usage), usage.adopted);
         self.lifecycle.set_restarting(false);
         self.reconfigure(config);
+        self.newest = NewestEntries::of(&self.config);
         self.entries.retain(|entry| {
             entry.topic = self.config.destination_topic(&entry.message);
             entry.order_key = self.config.order_key(&entry.message);
@@ -368,7 +386,7 @@ impl Lane {
     /// requests.
     pub(crate) fn has_ended(&self) -> bool {
         let awaits_answers = self.stop_deadline().is_none_or(|at| self.now() < at);
-        if (awaits_answers && self.entries.has(EntryGroup::InFlight)) || !self.writer.is_idle() {
+        if (awaits_answers && self.is_sending()) || !self.writer.is_idle() {
             return false;
         }
         let reads = self.prefetcher.is_reading();
@@ -415,6 +433,11 @@ impl Lane {
             window: &mut self.window,
         };
         call(&mut *self.blame, &mut cx)
+    }
+
+    /// Whether the destination owes an answer or a confirmation.
+    fn is_sending(&self) -> bool {
+        self.entries.has(EntryGroup::InFlight) || !self.unconfirmed.is_empty()
     }
 
     /// When a key that is refused now is retried.

@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use bridge_core::{
     AdmissionError, Answer, Answers, BoxFuture, DeliveryStore, LinkState, Move, MoveResult,
-    Outgoing, Publication, ReadLimit, Seq, Sink, StoreError, StoreFuture, StoredEntry,
+    Outgoing, Publication, Quantity, ReadLimit, Seq, Sink, StoreError, StoreFuture, StoredEntry,
     StoredMessage, Timestamp, Topic, Unanswered, View,
 };
 use bridge_trail::Trail;
@@ -45,9 +45,9 @@ struct BindingWorker<'a> {
     bundler: Option<&'a Bundler<'a>>,
     /// The state of the link that the lane knows.
     link: LinkState,
-    /// The offers that the sink does not have yet, and how many it has room for.
+    /// The offers that the sink does not have yet, and the room that is left for further ones.
     run: Vec<Publication>,
-    room: usize,
+    room: Quantity,
     /// A run that waits for free places in the window of the destination.
     admission: Option<BoxFuture<'a, ()>>,
     answers: Answers,
@@ -116,8 +116,8 @@ pub(crate) async fn run(binding: Arc<RunningBinding>, stopping: CancellationToke
             link: LinkState::Down,
             admission: None,
             run: Vec::new(),
-            room: 0,
-            answers: Answers::default(),
+            room: Quantity::default(),
+            answers: Answers::for_new_sender(),
             store: &mut store,
             overdraft: None,
             completed: Vec::new(),
@@ -313,12 +313,12 @@ impl<'a> BindingWorker<'a> {
         } else {
             Duration::MAX
         };
-        let idle = || {
-            lane.wakes_at()
-                .saturating_sub(binding.clock.monotonic())
-                .min(longest)
-        };
-        (!lane.has_ended()).then(idle)
+        if lane.has_ended() {
+            lane.abandon_unconfirmed();
+            return None;
+        }
+        let idle = lane.wakes_at().saturating_sub(binding.clock.monotonic());
+        Some(idle.min(longest))
     }
 
     /// Requests an overdraft if the lane needs one, and frees the unused capacity of the lists
@@ -393,10 +393,11 @@ impl<'a> BindingWorker<'a> {
         }
         let reply = self.answers.reply(handle.tag());
         if self.run.is_empty() {
-            self.room = self.sink.room().clamp(1, MAX_RUN);
+            self.room = self.sink.room();
         }
+        self.room = (self.room).saturating_sub(Quantity::one(outgoing.message.size()));
         self.run.push(Publication { outgoing, reply });
-        if self.run.len() < self.room {
+        if self.room.entries > 0 && self.room.bytes > 0 && self.run.len() < MAX_RUN {
             return Reported::Nothing;
         }
         self.send(lane)
@@ -430,6 +431,9 @@ impl<'a> BindingWorker<'a> {
                 reported = Reported::Answers;
             }
             lane.answered(EntryHandle::of_tag(tag), result);
+        }
+        for (number, was_read) in self.answers.take_confirmations() {
+            lane.confirmed(number, was_read);
         }
         reported
     }

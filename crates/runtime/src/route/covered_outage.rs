@@ -74,6 +74,7 @@ mod tests {
                 on_full: OnFull::Backpressure,
                 max_age: None,
                 qos0: Qos0Policy::Keep,
+                keep: crate::KeepPolicy::All,
             };
             let entries = u64::MAX;
             let (queue, dead_letters) = (Quantity { entries, bytes }, Quantity::default());

@@ -212,6 +212,7 @@ mod tests {
                 on_full: OnFull::Backpressure,
                 max_age: None,
                 qos0: crate::Qos0Policy::Keep,
+                keep: crate::KeepPolicy::All,
             },
             deferral: DeferralSpec {
                 window: Duration::from_secs(900),
@@ -250,6 +251,19 @@ mod tests {
             received,
             message,
         }
+    }
+
+    #[test]
+    fn i21_a_redriven_message_neither_replaces_another_one_nor_is_replaced() {
+        let (mut binding, mut stored) = (binding(), stored(None));
+        binding.queue.keep = crate::KeepPolicy::Newest;
+        let route = Name::parse("telemetry").unwrap();
+        assert!(binding.replacement_key(&stored, &route).is_some());
+        stored.cause = Some(bridge_core::RedriveOrigin {
+            id: stored.id,
+            redrives: 1,
+        });
+        assert_eq!(binding.replacement_key(&stored, &route), None);
     }
 
     fn map(

@@ -8,8 +8,9 @@ use std::time::Duration;
 
 use bridge_config::types::{duration, rate, size};
 use bridge_core::{
-    BatchLimits, BindingKey, Bytes, Durability, Envelope, Message, Name, QoS, Quantity, QueueId,
-    Step, StepId, StoredMessage, Subscription, Template, Topic, TopicFilter, bundle,
+    BatchLimits, BindingKey, Bytes, Durability, Envelope, Message, MessageStage, Name, OrderBy,
+    QoS, Quantity, QueueId, Step, StepId, StoredMessage, Subscription, Template, TemplateContext,
+    Topic, TopicFilter, bundle,
 };
 use bridge_trail::{ArchivedMessage, ReceiveKind, TrailKey};
 use schemars::JsonSchema;
@@ -340,6 +341,30 @@ impl BindingSpec {
             && stored.cause.is_none()
     }
 
+    /// The key by which a message replaces older ones, with `queue.keep: newest`. `None` for a redriven or
+    /// resent message, which is old and must not be lost (I21).
+    pub fn replacement_key(&self, stored: &StoredMessage, route: &Name) -> Option<ReplacementKey> {
+        let is_resent = || stored.original.as_ref().is_some_and(|it| it.is_resent);
+        if self.queue.keep == KeepPolicy::All
+            || stored.stage != MessageStage::Ready
+            || stored.cause.is_some()
+            || is_resent()
+        {
+            return None;
+        }
+        let key = match &self.envelope.order_by {
+            None => self.destination_topic(stored, route)?.as_str().into(),
+            Some(OrderBy::Topic) => stored.message.topic.as_str().into(),
+            Some(OrderBy::Template(template)) => {
+                let text = template.render(&TemplateContext::of(stored, route)).ok();
+                text.filter(|it| !it.is_empty())?.into()
+            }
+            Some(OrderBy::Nothing) => return None,
+        };
+        let is_retained = self.retain.apply(&stored.message);
+        Some(ReplacementKey { key, is_retained })
+    }
+
     /// The template for the topics that the destination sees.
     pub fn published_topic(&self) -> &Template {
         self.bundling().map_or(&self.topic, |(topic, _)| topic)
@@ -403,6 +428,25 @@ impl RetainPolicy {
     }
 }
 
+/// The result of [`BindingSpec::replacement_key`].
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct ReplacementKey {
+    pub(crate) key: Arc<str>,
+    /// A message without the retain flag replaces no retained one, or the destination would keep an old
+    /// value (I08).
+    is_retained: bool,
+}
+
+impl ReplacementKey {
+    /// The key of the messages that differ only in their retain flag.
+    pub(crate) fn with_other_flag(&self) -> Self {
+        Self {
+            key: self.key.clone(),
+            is_retained: !self.is_retained,
+        }
+    }
+}
+
 /// How many messages may wait in a binding's queue, and what happens if it is full (I13).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 pub struct QueueBounds {
@@ -415,7 +459,8 @@ pub struct QueueBounds {
     /// What happens when the queue is full.
     #[schemars(extend("default" = "backpressure"))]
     pub on_full: OnFull,
-    /// Messages that have waited longer expire: see `on_expired`; with `store.postgres`, they leave
+    /// Messages that have waited longer in the bridge expire: see `on_expired`; the wait at the source does
+    /// not count; with `store.postgres`, they leave
     /// the queue only when the destination is connected again, or when a new message needs their room;
     /// no limit if left out.
     #[schemars(transform = duration("1s", "365d"))]
@@ -424,6 +469,10 @@ pub struct QueueBounds {
     /// destination is not connected.
     #[schemars(extend("default" = "keep"))]
     pub qos0: Qos0Policy,
+    /// Which of the waiting messages of one key are kept; the key is the topic at the destination, or the
+    /// result of `order_by`.
+    #[schemars(extend("default" = "all"))]
+    pub keep: KeepPolicy,
 }
 
 impl QueueBounds {
@@ -523,6 +572,18 @@ pub enum Qos0Policy {
     Drop,
 }
 
+/// Whether a message replaces the waiting one of its key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum KeepPolicy {
+    /// Each message is sent.
+    #[default]
+    All,
+    /// A waiting message is dropped and counted when a newer one of its key arrives: for states and
+    /// pictures.
+    Newest,
+}
+
 /// What happens to a message whose expiry interval ends while it waits (I08).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
@@ -569,6 +630,7 @@ mod tests {
             on_full: OnFull::Backpressure,
             max_age: None,
             qos0: Qos0Policy::Keep,
+            keep: KeepPolicy::All,
         };
         for (entries, bytes, size, room) in [
             (0, 0, 10, true),

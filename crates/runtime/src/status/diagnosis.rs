@@ -12,7 +12,7 @@ use bridge_core::{
 };
 
 use super::trend::BindingTrend;
-use crate::delivery::lane::LaneStatus;
+use crate::delivery::lane::{LaneStatus, TOO_LARGE};
 use crate::delivery::order::FaultKind;
 use crate::delivery::refusals::Refusals;
 use crate::steps::RouteState;
@@ -23,6 +23,8 @@ use crate::{BindingSpec, OnDeadLettersFull, OnFull, RouteSpec, covered_outage};
 /// Something that has waited this long is stuck. The conditions are checked once a second, so this
 /// leaves time to say so within five seconds (I32).
 const STUCK_AFTER: Duration = Duration::from_secs(3);
+/// Why a backlog has no answers, although its destination does not hang.
+const LONG_TRANSFER: &str = "no answer yet, probably because of a long transfer on a slow line";
 /// A destination refuses everything after this many refusals in a row.
 const MIN_REFUSALS: u32 = 3;
 
@@ -308,8 +310,10 @@ impl BindingFacts<'_> {
     /// Messages are late although the destination takes them.
     fn backlog(&self) -> Option<Symptom> {
         let session = &self.spec.sink;
-        let moves =
-            self.session_silent_for < STUCK_AFTER * 2 / 3 + self.transfer_time || self.is_throttled;
+        // A session is also silent while it has nothing to send.
+        let stalled = self.trend.sending.lasts(self.now.monotonic);
+        let silent_for = self.session_silent_for.min(stalled);
+        let moves = silent_for < STUCK_AFTER * 2 / 3 + self.transfer_time || self.is_throttled;
         self.link.filter(|_| self.lane.is_slow && moves)?;
         let symptom = if self.trend.growth().is_some_and(|growth| growth.is_recent) {
             let summary = format!("destination {session} is slower than the source of {BINDINGS}");
@@ -318,8 +322,10 @@ impl BindingFacts<'_> {
             let summary = format!("{BINDINGS} sends a backlog to destination {session}");
             Symptom::new(Type::CatchingUp, summary)
         };
+        let is_transferring = silent_for >= STUCK_AFTER && !self.is_throttled;
+        let transfer = is_transferring.then(|| LONG_TRANSFER.to_owned());
         Some(Symptom {
-            cause: self.limit.clone(),
+            cause: transfer.or_else(|| self.limit.clone()),
             ..symptom.of_session(session)
         })
     }
@@ -380,7 +386,7 @@ impl BindingFacts<'_> {
     }
 
     /// What has become of earlier messages. This does not delay the waiting ones.
-    fn secondary_symptoms(&self) -> [Option<Symptom>; 4] {
+    fn secondary_symptoms(&self) -> [Option<Symptom>; 5] {
         let (activity, session) = (&self.lane.activity, &self.spec.sink);
         let with_cause = |symptom, cause: Option<String>| Symptom { cause, ..symptom };
         let deferred = (self.usage.deferred.entries > 0 && self.link.is_some()).then(|| {
@@ -389,7 +395,10 @@ impl BindingFacts<'_> {
             let symptom = Symptom::new(Type::MessagesDeferred, summary).of_session(session);
             with_cause(
                 symptom,
-                activity.last_deferral.map(|reason| reason.to_string()),
+                activity.last_deferral.map(|reason| match reason {
+                    Reason::SuspectedTooLarge => format!("{reason} ({TOO_LARGE})"),
+                    _ => reason.to_string(),
+                }),
             )
         });
         let dead_letters = (self.usage.dead_letters.entries > 0).then(|| {
@@ -416,7 +425,13 @@ impl BindingFacts<'_> {
             let summary = format!("{BINDINGS} cannot read a waiting message");
             Symptom::new(Type::StoreDamaged, summary).because(failure)
         });
-        [deferred, dead_letters, dropped, damaged]
+        let unreplaced = self.lane.has_too_many_keys.then(|| {
+            let summary =
+                format!("{BINDINGS} keeps old messages of some keys, despite queue.keep: newest");
+            Symptom::new(Type::QueueGrowing, summary)
+                .because("there is no memory for more keys; raise limits.memory")
+        });
+        [deferred, dead_letters, dropped, damaged, unreplaced]
     }
 
     fn ago(&self, time: Duration) -> Timestamp {

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::num::{NonZeroU16, NonZeroU32, NonZeroU64};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bridge_core::{BoxFuture, OrderBy, QoS, Topic};
@@ -19,7 +20,7 @@ use bridge_transport::{
     SessionConfig, StatusTopic,
 };
 use bridge_transport_kit::{Roles, Session as _, SessionUse, SessionWriter};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 const WINDOW: [RawProperty; 1] = [RawProperty::ReceiveMaximum(20)];
 
@@ -33,16 +34,16 @@ impl Dialer for MemoryDialer {
     }
 }
 
-struct LongLine {
-    broker: ScriptedBroker,
-    line: Proxy,
-    writer: Arc<dyn SessionWriter>,
-    fixture: Fixture,
+pub(crate) struct LongLine {
+    pub(crate) broker: ScriptedBroker,
+    pub(crate) line: Proxy,
+    pub(crate) writer: Arc<dyn SessionWriter>,
+    pub(crate) fixture: Fixture,
 }
 
 impl LongLine {
     /// The line refuses connections until [`Self::send_backlog`].
-    async fn start(
+    pub(crate) async fn start(
         broker: ScriptedBroker,
         session: impl FnOnce(&mut SessionConfig),
         binding: fn(&mut BindingSpec),
@@ -91,7 +92,7 @@ impl LongLine {
     }
 
     /// Queues a message for each of these topic numbers, and then connects.
-    async fn send_backlog(&mut self, topics: impl Iterator<Item = u64>) {
+    pub(crate) async fn send_backlog(&mut self, topics: impl Iterator<Item = u64>) {
         for topic in topics {
             self.fixture.source.arrive(&format!("t/{topic}"));
         }
@@ -289,6 +290,51 @@ async fn i32_one_refused_connection_is_an_outage_that_names_its_client_id() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_status_topic_says_online_only_while_all_connections_are_up() {
+    let is_refused = Arc::new(AtomicBool::new(true));
+    let refuses = is_refused.clone();
+    let broker = ScriptedBroker::in_memory(move |mut client| {
+        let refuses = refuses.clone();
+        async move {
+            let is_third = client.expect_connect().await.client_id == "up-c3";
+            let ends = || is_third && refuses.load(Ordering::Relaxed);
+            if !ends() {
+                client.connack(&WINDOW).await;
+            }
+            while !ends() {
+                match timeout(Duration::from_secs(1), client.read_packet()).await {
+                    Ok(Some(RawPacket::Publish(it))) => client.puback(it.id, 0).await,
+                    Ok(Some(RawPacket::PingReq)) => client.send_packet(&RawPacket::PingResp).await,
+                    Ok(_) => return,
+                    Err(_) => {}
+                }
+            }
+        }
+    });
+    let with_status = |it: &mut SessionConfig| {
+        it.connections = 3;
+        it.status = Some(StatusTopic {
+            topic: Topic::parse("status").unwrap(),
+            online: Some("online".to_owned()),
+            offline: "offline".to_owned(),
+        });
+    };
+    let mut world = LongLine::start(broker, with_status, |_| {}).await;
+    world.line.accept().await;
+    let mut said = Vec::new();
+    for refuses in [true, false, true, false] {
+        is_refused.store(refuses, Ordering::Relaxed);
+        world.writer.reconnect_now();
+        sleep(Duration::from_secs(9)).await;
+        let last = world.broker.publishes().pop();
+        said.push(last.map_or(String::new(), |it| it.publish.text().to_owned()));
+        let reason = world.writer.outage().map(|it| it.reason);
+        assert_eq!(reason.is_some_and(|it| it.contains("up-c3")), refuses);
+    }
+    assert_eq!(said, ["", "online", "offline", "online"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_status_names_the_window_or_the_rate_that_limits_a_backlog() {
     type Case = (fn(&mut SessionConfig), fn(&mut BindingSpec), &'static str);
     const FIVE: NonZeroU16 = NonZeroU16::new(5).unwrap();
@@ -405,8 +451,8 @@ async fn i08_a_message_that_expires_in_the_buffer_of_its_connection_is_not_sent(
     }
     sleep(Duration::from_secs(60)).await;
     assert_eq!(world.fixture.waiting(0), (0, 0, 0));
-    // As with one connection: a full window, and the message that has waited for a place in it.
-    assert_eq!(world.broker.publish_count(), 600 + 21);
+    // Only one full window was sent in time.
+    assert_eq!(world.broker.publish_count(), 600 + 20);
 }
 
 #[tokio::test(start_paused = true)]
@@ -421,7 +467,7 @@ async fn a_message_that_exceeds_its_max_age_in_the_buffer_of_its_connection_is_n
     world.fixture.source.arrive_many(150, "t/0");
     sleep(Duration::from_secs(60)).await;
     assert_eq!(world.fixture.waiting(0), (0, 0, 0));
-    assert_eq!(world.broker.publish_count(), 400 + 21);
+    assert_eq!(world.broker.publish_count(), 400 + 20);
 }
 
 /// This looks like a client id without rights, so the topics of that connection are deferred.

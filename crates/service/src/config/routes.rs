@@ -4,6 +4,7 @@ mod changes;
 mod durable;
 mod events;
 mod ordered_by;
+mod queueing;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU16;
@@ -131,6 +132,7 @@ pub(super) fn connect(
     let specs: Vec<_> = pending.routes.iter().map(|route| &route.spec).collect();
     for route in &pending.routes {
         ordered_by::check(route, &specs, sessions);
+        queueing::check(route, sessions);
     }
     let own = OwnMessages::of(&specs, sessions);
     let echo_cause = |name: &Name, topics: &TopicShape| {

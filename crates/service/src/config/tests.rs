@@ -1,6 +1,7 @@
 mod bundles;
 mod identity;
 mod limits;
+mod queueing;
 mod reach;
 mod schema;
 mod store;

@@ -16,6 +16,7 @@ use crate::output::OutputBuffer;
 use crate::packet::{Ack, ConnAck, Disconnect, Packet, Publish, SubAck};
 use crate::progress::{ConnectionProgress, Timeouts};
 use crate::unknown_ids::{RELEASE_TIMEOUT, UnknownIds};
+use crate::window::Bottleneck;
 use crate::{AckKind, Connect, Protocol, encode};
 
 /// How long after the CONNACK a published QoS 2 message may be the repetition of a message that an
@@ -411,10 +412,64 @@ impl<C> Client<C> {
             .saturating_sub(self.unwritten.len() as u64)
     }
 
-    /// Whether further QoS 0 messages would only wait in the buffers of the line. The caller should
-    /// keep them until the broker has confirmed earlier ones.
-    pub const fn is_congested(&self) -> bool {
-        self.progress.is_congested()
+    /// Sends a PINGREQ, unless a request already follows the latest QoS 0 message.
+    pub fn confirm_qos0(&mut self, now: Duration) {
+        if self.progress.qos0_ping_at().is_some() {
+            self.ping(now);
+        }
+    }
+
+    /// When the caller should publish again (I40): `now`, if the line has room. `None` while an answer is
+    /// overdue. Each packet of the broker can change the result.
+    ///
+    /// This may send a PINGREQ, to measure the line, or to get an overdue answer. If the caller has to
+    /// wait, a PINGREQ follows its messages: QoS 0 has no answer, and a broker may delay the other answers.
+    /// So call this also after the last message of a run.
+    pub fn next_send_at(&mut self, now: Duration) -> Option<Duration> {
+        if self.progress.begins_measurement(now) {
+            self.ping(now);
+        }
+        let next = (!self.is_overdue(now)).then(|| self.progress.window().opens_at().max(now));
+        if next != Some(now) && self.progress.lacks_ping() {
+            self.ping(now);
+        }
+        next
+    }
+
+    /// How many bytes the line has room for. The last message may exceed them. Further messages would only
+    /// wait in buffers, so the caller should keep them until [`Self::next_send_at`].
+    pub fn room(&self, now: Duration) -> u64 {
+        if self.is_overdue(now) {
+            return 0;
+        }
+        self.progress.window().room(now)
+    }
+
+    fn is_overdue(&self, now: Duration) -> bool {
+        (self.progress).is_overdue(self.keep_alive.last_received(), now)
+    }
+
+    /// What limits the rate, if the latest answer was slower than a round trip.
+    pub const fn bottleneck(&self) -> Option<Bottleneck> {
+        self.progress.window().bottleneck()
+    }
+
+    /// How long the next answer may take although the line works: the oldest message has to cross the line,
+    /// and its answer is behind the bytes that the broker is sending.
+    pub fn transfer_time(&self) -> Duration {
+        (self.progress).transfer_time(self.keep_alive.last_received())
+    }
+
+    /// Reports that the broker has closed the connection. Returns whether a message had been crossing the
+    /// line for longer than the keep-alive. Many brokers close then, because they get no complete packet.
+    pub fn closed_by_broker(&mut self, now: Duration) -> bool {
+        (self.progress).closed_by_broker(self.keep_alive.interval(), now)
+    }
+
+    /// The size in bytes from which messages should not be published for now, because two connections
+    /// were [closed](Self::closed_by_broker) before such a message had arrived.
+    pub fn too_slow_from(&self, now: Duration) -> Option<u64> {
+        self.progress.too_slow_from(now)
     }
 
     /// How many requests for subscriptions are not answered.
@@ -549,7 +604,7 @@ impl<C> Client<C> {
             }
             Packet::ConnAck(connack) => match self.phase {
                 ConnectionPhase::Connecting { follows, since } => {
-                    self.progress.connected(now.saturating_sub(since));
+                    self.progress.connected(now.saturating_sub(since), now);
                     self.progress.keep_load(now.saturating_sub(self.up_at));
                     self.up_at = now;
                     let params = self.on_connack(connack, follows, now);
@@ -620,7 +675,7 @@ impl<C> Client<C> {
             dup,
             ..
         } = publish;
-        self.progress.carried_a_message(now);
+        self.progress.received_a_message(now);
         if qos == QoS::AtMostOnce {
             return ClientEvent::Message(publish, None);
         }
@@ -726,6 +781,11 @@ impl<C> Client<C> {
         self.keep_alive.received(now);
     }
 
+    /// Reports that the other end has taken some bytes of a write that is not finished.
+    pub const fn write_progressed(&mut self, now: Duration) {
+        self.progress.write_progressed(now);
+    }
+
     /// Checks the deadlines, and sends a PINGREQ if one is due. Pass `listen` as false while
     /// nothing is read from the socket: then silence does not mean that the broker is gone.
     pub fn check_deadlines(&mut self, now: Duration, listen: bool) -> KeepAliveStatus {
@@ -761,10 +821,14 @@ impl<C> Client<C> {
             return KeepAliveStatus::Overdue;
         }
         let (ping, pulse) = self.keep_alive.check(now, listen, probe);
-        if ping || self.progress.should_measure_round_trip(now) {
+        let confirms = self.progress.qos0_ping_at().is_some_and(|at| at <= now);
+        if ping || confirms || self.progress.should_measure_round_trip(now) {
             self.ping(now);
         }
-        pulse
+        match (pulse, self.progress.qos0_ping_at()) {
+            (KeepAliveStatus::Alive(until), Some(at)) => KeepAliveStatus::Alive(until.min(at)),
+            _ => pulse,
+        }
     }
 
     /// Sends a PINGREQ, whose answer confirms all earlier messages.

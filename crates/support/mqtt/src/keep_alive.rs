@@ -67,6 +67,10 @@ impl KeepAlive {
         self.interval = self.interval.min(interval(seconds));
     }
 
+    pub(crate) const fn interval(&self) -> Duration {
+        self.interval
+    }
+
     pub(crate) const fn sent(&mut self, now: Duration) {
         self.last_sent = now;
     }

@@ -59,6 +59,7 @@ mod property;
 mod protocol;
 mod unknown_ids;
 mod violation;
+mod window;
 mod wire;
 
 pub use client::{Client, ClientEvent, ConnectionParams, PublishResult, UnansweredClaim};
@@ -71,3 +72,4 @@ pub use packet::{Ack, AckKind, ConnAck, Disconnect, Packet, Publish, SubAck, Unu
 pub use progress::Timeouts;
 pub use protocol::{PORTABLE_CLIENT_ID, Protocol, UnsupportedFeature};
 pub use violation::ProtocolViolation;
+pub use window::Bottleneck;

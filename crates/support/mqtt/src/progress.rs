@@ -15,6 +15,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use crate::keep_alive::PingDeadline;
+use crate::window::{ByteWindow, WindowMark};
 
 /// After this much silence, a broker that is busy or owes an answer gets a PINGREQ.
 const PROBE_AFTER: Duration = Duration::from_secs(2);
@@ -25,9 +26,10 @@ const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 const LONG_ROUND_TRIP: Duration = Duration::from_secs(1);
 /// The time from an answer to the next PINGREQ that measures a long round trip.
 const MEASURE_EVERY: Duration = Duration::from_secs(10);
-/// What each message adds to the load, a leaky bucket that drains in real time.
+/// What each received message adds to the load, a leaky bucket that drains in real time.
 const LOAD_PER_MESSAGE: Duration = Duration::from_millis(500);
-/// From this load on, the connection is busy until the load has drained.
+/// From this load on, the connection is busy until the load has drained. Only a source is ever busy:
+/// its queue overflows during a long wait, but messages for a destination wait in the bridge.
 const BUSY_LOAD: Duration = Duration::from_secs(5);
 const MAX_LOAD: Duration = Duration::from_secs(15);
 /// The narrowest healthy line carries this many bytes within [`Timeouts::write`].
@@ -36,11 +38,11 @@ const BYTES_PER_TIMEOUT: u32 = 16 << 10;
 const MAX_BUFFERED: u32 = 256 << 10;
 /// A PINGREQ follows this many bytes of QoS 0 without another request.
 const PING_EVERY_BYTES: u64 = 8 << 10;
-/// The bounds of the window for unconfirmed bytes of QoS 0.
-const MIN_WINDOW: u64 = 32 << 10;
-const MAX_WINDOW: u64 = 4 << 20;
-/// The window shrinks if bytes wait in buffers for longer.
-const TARGET_DELAY: Duration = Duration::from_secs(1);
+/// A PINGREQ shares its packet with a QoS 0 message, if the latest request is at least this old.
+const PING_EVERY: Duration = Duration::from_millis(1_500);
+/// How long the client holds back messages that need longer than the keep-alive. The line may be faster
+/// then.
+const TOO_SLOW_FOR: Duration = Duration::from_secs(600);
 
 /// How long a connection may make no progress.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,10 +69,11 @@ pub(crate) struct ConnectionProgress {
     written: u64,
     /// When bytes were last written that the broker needs to answer the next ping.
     last_write: Duration,
-    /// By how many bytes the window for QoS 0 is larger than [`MIN_WINDOW`].
-    extra_window: u64,
-    /// The shortest time in which the broker has answered the CONNECT or a request.
-    round_trip: Duration,
+    /// When the latest request, and the latest QoS 0 message, were sent.
+    last_request: Option<Duration>,
+    last_qos0: Duration,
+    window: ByteWindow,
+    unfinished: Option<UnfinishedMessage>,
     /// When a [`LONG_ROUND_TRIP`] is measured again.
     measure_at: Duration,
     /// When the load will have drained.
@@ -94,7 +97,16 @@ struct UnconfirmedRequest {
     counts: SentCounts,
     /// The position in the connection after its last byte.
     end: u64,
-    sent: Duration,
+    mark: WindowMark,
+}
+
+/// The smallest message that was still crossing the line when the broker closed the connection, after
+/// more than the keep-alive.
+#[derive(Debug, Clone, Copy)]
+struct UnfinishedMessage {
+    bytes: u64,
+    /// Until when messages of this size are not sent. One close alone may have another reason.
+    too_slow_until: Duration,
 }
 
 impl Default for Timeouts {
@@ -107,8 +119,8 @@ impl Default for Timeouts {
 }
 
 impl ConnectionProgress {
-    pub(crate) const fn connected(&mut self, round_trip: Duration) {
-        self.round_trip = round_trip;
+    pub(crate) fn connected(&mut self, round_trip: Duration, now: Duration) {
+        self.window = ByteWindow::new(round_trip, now);
     }
 
     /// Forgets the connection but not its load: a busy source fills its queue on the next one too.
@@ -116,6 +128,7 @@ impl ConnectionProgress {
         *self = Self {
             drained: self.drained,
             busy_until: self.busy_until,
+            unfinished: self.unfinished,
             ..Self::default()
         };
     }
@@ -138,16 +151,16 @@ impl ConnectionProgress {
         self.sent.message_bytes += bytes;
         self.sent.qos0_bytes += bytes;
         self.sent.qos0_messages += 1;
-        self.carried_a_message(now);
-        let last = self.in_transit.back();
-        let covered = last.map_or(&self.confirmed, |request| &request.counts);
-        self.sent.qos0_bytes - covered.qos0_bytes >= PING_EVERY_BYTES
+        self.window.sent(bytes, now);
+        self.last_qos0 = now;
+        self.sent.qos0_bytes - self.covered().qos0_bytes >= PING_EVERY_BYTES
+            || self.last_request.is_none_or(|at| now >= at + PING_EVERY)
     }
 
     /// Records a PUBLISH of `bytes` bytes or a PUBREL. Returns the number of the request.
     pub(crate) fn sent_request(&mut self, bytes: u64, end: u64, now: Duration) -> u64 {
         self.sent.message_bytes += bytes;
-        self.push(end, now);
+        self.push(bytes, end, now);
         self.sent.requests
     }
 
@@ -162,14 +175,27 @@ impl ConnectionProgress {
 
     pub(crate) fn sent_ping(&mut self, end: u64, now: Duration) {
         self.sent.pings += 1;
-        self.push(end, now);
+        self.push(0, end, now);
     }
 
-    fn push(&mut self, end: u64, sent: Duration) {
+    fn push(&mut self, bytes: u64, end: u64, now: Duration) {
         self.sent.requests += 1;
-        let counts = self.sent;
+        self.last_request = Some(now);
+        self.window.sent(bytes, now);
+        let (counts, mark) = (self.sent, self.window.mark(now));
         self.in_transit
-            .push_back(UnconfirmedRequest { counts, end, sent });
+            .push_back(UnconfirmedRequest { counts, end, mark });
+    }
+
+    /// What the broker has read when it has answered all requests.
+    fn covered(&self) -> &SentCounts {
+        let last = self.in_transit.back();
+        last.map_or(&self.confirmed, |request| &request.counts)
+    }
+
+    /// The other end has taken bytes of an unfinished write.
+    pub(crate) const fn write_progressed(&mut self, now: Duration) {
+        self.last_write = now;
     }
 
     /// Bytes behind the next ping are no progress: the buffers of a dead line take them too.
@@ -213,7 +239,6 @@ impl ConnectionProgress {
         if found == Ok(0) {
             self.restart_answer_timer(now);
         }
-        self.carried_a_message(now);
     }
 
     pub(crate) fn ping_answered(&mut self, now: Duration) {
@@ -228,20 +253,15 @@ impl ConnectionProgress {
         if !self.is_oldest_confirmed() {
             self.restart_answer_timer(now);
         }
-        let bytes = request.counts.qos0_bytes - self.confirmed.qos0_bytes;
-        let delay = now.saturating_sub(request.sent);
-        self.round_trip = self.round_trip.min(delay);
+        let bytes = request.counts.message_bytes - self.confirmed.message_bytes;
+        self.unfinished.take_if(|it| it.bytes <= bytes);
         self.measure_at = now + MEASURE_EVERY;
-        if delay > TARGET_DELAY + self.round_trip {
-            self.extra_window = self.extra_window.saturating_sub(bytes);
-        } else if self.unconfirmed_qos0_bytes() >= self.extra_window / 2 {
-            self.extra_window = (self.extra_window + bytes).min(MAX_WINDOW - MIN_WINDOW);
-        }
+        self.window.confirmed(request.mark, now);
         self.confirmed = request.counts;
         true
     }
 
-    pub(crate) fn carried_a_message(&mut self, now: Duration) {
+    pub(crate) fn received_a_message(&mut self, now: Duration) {
         let load = (self.drained.saturating_sub(now) + LOAD_PER_MESSAGE).min(MAX_LOAD);
         self.drained = now + load;
         if load >= BUSY_LOAD {
@@ -273,16 +293,74 @@ impl ConnectionProgress {
 
     // === QoS 0 ===
 
-    const fn unconfirmed_qos0_bytes(&self) -> u64 {
-        self.sent.qos0_bytes - self.confirmed.qos0_bytes
-    }
-
     pub(crate) const fn unconfirmed_qos0(&self) -> u64 {
         self.sent.qos0_messages - self.confirmed.qos0_messages
     }
 
-    pub(crate) const fn is_congested(&self) -> bool {
-        self.unconfirmed_qos0_bytes() >= MIN_WINDOW + self.extra_window
+    /// When a PINGREQ has to follow the latest QoS 0 message; `None` if a request follows it.
+    pub(crate) fn qos0_ping_at(&self) -> Option<Duration> {
+        (self.sent.qos0_messages > self.covered().qos0_messages)
+            .then(|| self.last_qos0 + PROBE_AFTER)
+    }
+
+    // === the window ===
+
+    pub(crate) const fn window(&self) -> &ByteWindow {
+        &self.window
+    }
+
+    /// See [`ByteWindow::begins_measurement`].
+    pub(crate) fn begins_measurement(&mut self, now: Duration) -> bool {
+        self.window.begins_measurement(now)
+    }
+
+    /// Whether the broker has been silent for longer than its next answer should take.
+    pub(crate) fn is_overdue(&self, last_received: Duration, now: Duration) -> bool {
+        let oldest = self.in_transit.front();
+        oldest.is_some_and(|it| now >= self.window.overdue_at(it.mark, last_received))
+    }
+
+    /// Whether messages are unconfirmed, and no ping is in transit.
+    pub(crate) const fn lacks_ping(&self) -> bool {
+        self.sent.message_bytes > self.confirmed.message_bytes
+            && self.sent.pings == self.confirmed.pings
+    }
+
+    /// See [`Client::transfer_time`](crate::Client::transfer_time).
+    pub(crate) fn transfer_time(&self, last_received: Duration) -> Duration {
+        self.in_transit.front().map_or(Duration::ZERO, |oldest| {
+            let (since, bytes) = self.window.crossing(oldest.mark);
+            (self.window.time_for(bytes)).max(last_received.saturating_sub(since))
+        })
+    }
+
+    /// The broker has closed the connection. Returns whether a large message had been crossing the line for
+    /// longer than `keep_alive`.
+    pub(crate) fn closed_by_broker(&mut self, keep_alive: Duration, now: Duration) -> bool {
+        let oldest = self.in_transit.front();
+        let (since, bytes) = oldest.map_or((now, 0), |it| self.window.crossing(it.mark));
+        if bytes < BYTES_PER_TIMEOUT.into() || now.saturating_sub(since) < keep_alive {
+            return false;
+        }
+        // These bytes may include some QoS 0 messages before the large one.
+        let bytes = bytes - PING_EVERY_BYTES;
+        self.unfinished = Some(match self.unfinished {
+            None => UnfinishedMessage {
+                bytes,
+                too_slow_until: Duration::ZERO,
+            },
+            Some(earlier) => UnfinishedMessage {
+                bytes: earlier.bytes.min(bytes),
+                too_slow_until: now + TOO_SLOW_FOR,
+            },
+        });
+        true
+    }
+
+    /// See [`Client::too_slow_from`](crate::Client::too_slow_from).
+    pub(crate) fn too_slow_from(&self, now: Duration) -> Option<u64> {
+        let unfinished = self.unfinished.filter(|it| now < it.too_slow_until);
+        unfinished.map(|it| it.bytes)
     }
 
     // === deadlines ===
@@ -305,7 +383,7 @@ impl ConnectionProgress {
 
     /// Whether a PINGREQ should measure the round trip now. That ping has no deadline of its own.
     pub(crate) fn should_measure_round_trip(&self, now: Duration) -> bool {
-        self.round_trip > LONG_ROUND_TRIP
+        self.window.shortest_round_trip() > LONG_ROUND_TRIP
             && self.is_confirmed()
             && (self.measure_at..self.busy_until).contains(&now)
     }
@@ -313,9 +391,9 @@ impl ConnectionProgress {
     /// When to ping a broker that has been silent since `last_received`, and how long to wait then.
     pub(crate) fn probe(&self, last_received: Duration, timeouts: Timeouts) -> PingDeadline {
         let mut probe = PingDeadline::IDLE;
-        let next = self.in_transit.front();
-        let congested = self.is_congested().then_some(last_received);
-        if let Some(since) = self.waiting_since().or(congested) {
+        let next = self.in_transit.front().map(|request| request.mark.at);
+        let qos0 = next.filter(|_| self.unconfirmed_qos0() > 0);
+        if let Some(since) = self.waiting_since().or(qos0) {
             // Incoming messages confirm nothing, so they postpone only a second ping.
             let has_pinged = self.sent.pings > self.confirmed.pings;
             let since = if has_pinged {
@@ -325,17 +403,11 @@ impl ConnectionProgress {
             };
             let after = PROBE_AFTER.min(timeouts.answer / 4).min(timeouts.write);
             probe.at = self.answer_due(timeouts).unwrap_or(since + after);
-            probe.timeout = timeouts.answer;
         }
         if last_received + PROBE_AFTER <= self.busy_until {
-            let timeout = BUSY_TIMEOUT.max(timeouts.answer / 4) + self.round_trip * 2;
             probe.at = probe.at.min(last_received + PROBE_AFTER);
-            probe.timeout = probe.timeout.min(timeout);
-        }
-        if next.is_some_and(|next| {
-            next.counts.message_bytes > self.confirmed.message_bytes && next.end > self.written
-        }) {
-            probe.timeout = probe.timeout.min(timeouts.write);
+            probe.timeout =
+                BUSY_TIMEOUT.max(timeouts.answer / 4) + self.window.shortest_round_trip() * 2;
         }
         let buffered = u32::try_from(self.largest_gap());
         let buffered = buffered.unwrap_or(u32::MAX).min(MAX_BUFFERED);

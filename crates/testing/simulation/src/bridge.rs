@@ -215,6 +215,7 @@ fn spec(binding: &Binding) -> BindingSpec {
             on_full: binding.on_full,
             max_age: None,
             qos0: bridge_runtime::Qos0Policy::Keep,
+            keep: bridge_runtime::KeepPolicy::All,
         },
         deferral: DeferralSpec {
             window: WINDOW,

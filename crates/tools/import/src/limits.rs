@@ -75,8 +75,8 @@ pub(crate) fn note(
         ),
         (
             true,
-            "the bridge gives up a stalled connection after 7 to 22 s, sooner than Mosquitto, which can cost \
-             messages of QoS 0; on a line below 32 kbit/s, raise `write_timeout` and `answer_timeout`",
+            "the bridge gives up a silent connection sooner than Mosquitto: after `keep_alive`, or after 7 s \
+             while many messages come down; on a line with long gaps, raise `keep_alive` and `answer_timeout`",
         ),
         (
             block.options.word("bridge_protocol_version") == Some("mqttv50"),

@@ -32,6 +32,7 @@ impl<T: Transport> Session for BatchSession<T> {
             transport: description.name,
             urls: self.settings.urls().map(ToString::to_string).collect(),
             group: self.transport.group(&self.settings),
+            keeps_messages: self.transport.keeps_messages(&self.settings),
             certificate_file: own.map(|files| files.certificate.clone()),
             ..SessionInfo::default()
         }

@@ -14,7 +14,7 @@ impl<R: MessageHandler> MqttConnection<R> {
     pub(crate) async fn disconnect(mut self, offline_status: Option<Message>, code: ReasonCode) {
         self.send_disconnect(offline_status, code, DISCONNECT_TIMEOUT)
             .await;
-        let (held, pass) = (self.shutdown_handle.take(), self.pass.clone());
+        let (held, pass) = (self.socket.take(), self.pass.clone());
         drop(self);
         if let Some(held) = held {
             held.close_when_read(DISCONNECT_TIMEOUT, &pass).await;
@@ -31,7 +31,7 @@ impl<R: MessageHandler> MqttConnection<R> {
             && self
                 .send_disconnect(offline_status, ReasonCode::SUCCESS, each)
                 .await;
-        let (held, pass) = (self.shutdown_handle.take(), self.pass.clone());
+        let (held, pass) = (self.socket.take(), self.pass.clone());
         drop(self);
         match held {
             Some(held) if is_sent => held.close_when_read(each, &pass).await,

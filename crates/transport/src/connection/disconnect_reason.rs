@@ -128,6 +128,11 @@ impl DisconnectReason {
         }
     }
 
+    /// Whether the broker may have closed the connection because no packet came within the keep-alive.
+    pub(crate) fn may_be_keep_alive_timeout(&self) -> bool {
+        self.is_unexplained() || matches!(self, Self::Disconnected((code, _)) if code.get() == 0x8D)
+    }
+
     /// Whether the broker is busy, or reports a rate or a quota (MQTT 5 §3.14.2.1).
     pub(crate) const fn is_overload(&self) -> bool {
         matches!(self, Self::Disconnected((code, _)) if matches!(code.get(), 0x89 | 0x96 | 0x97 | 0x9F))
@@ -161,6 +166,15 @@ impl DisconnectReason {
             Self::Refused((code, _)) => code.get() == 0x88,
             Self::ClosedUnanswered | Self::NoConnAck => true,
             _ => self.is_unexplained() || self.is_outage(),
+        }
+    }
+
+    /// Whether a server has accepted the socket of this failed attempt, for example a load balancer.
+    pub(crate) fn has_reached_server(&self) -> bool {
+        match self {
+            Self::Unreachable(error) => error.has_reached_server(),
+            Self::Keys(_) => false,
+            _ => true,
         }
     }
 

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 
 use bridge_core::ConnectionLimits;
-use bridge_mqtt::{ClientEvent, ConnectionParams, ProtocolViolation};
+use bridge_mqtt::{Bottleneck, ClientEvent, ConnectionParams, ProtocolViolation};
 use bytes::BytesMut;
 use tokio::time::Instant;
 use tokio_util::io::poll_read_buf;
@@ -34,6 +34,11 @@ impl<R: MessageHandler> MqttConnection<R> {
             return Ok(false);
         }
         self.reserve_input();
+        if let Some((socket, bottleneck)) = self.socket.as_ref().zip(self.bottleneck) {
+            // On a full line, a packet of TCP for each PUBACK would take a sixth of the bandwidth. Otherwise
+            // it should not wait: a broker with Nagle's algorithm holds its next answers back until then.
+            socket.set_quick_acknowledgements(bottleneck == Bottleneck::Answers);
+        }
         let read = poll_read_buf(Pin::new(&mut self.stream), cx, &mut self.input);
         let received = self.stream.take_received();
         match read {
@@ -53,6 +58,7 @@ impl<R: MessageHandler> MqttConnection<R> {
             // A busy machine can delay the close by any time. Only a later packet rules it out.
             self.line.with_client(bridge_mqtt::Client::ping);
         }
+        self.report_confirmed();
         self.line.activity.notify_waiters();
         Ok(true)
     }
@@ -122,6 +128,7 @@ impl<R: MessageHandler> MqttConnection<R> {
                     }
                 }
             }
+            self.bottleneck = client.bottleneck();
             drop(client);
             let mut events = std::mem::take(&mut self.events);
             let count = events.len();

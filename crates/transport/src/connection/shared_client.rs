@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use bridge_core::{AckPacket, Answer, Clock, Message, ReasonCode, Reply, Subscription};
+use bridge_core::{AckPacket, Answer, Clock, Confirmation, Message, Reply, Subscription};
 use bridge_mqtt::{Ack, AckKind, Client, PublishResult, RetainHandling, SubAck, Timeouts};
 use bridge_transport_kit::ReconnectDelay;
 use futures_util::task::AtomicWaker;
@@ -34,10 +34,10 @@ pub(crate) struct SharedClient {
     pub(crate) limiter: RateLimiter,
     /// How many messages have arrived.
     pub(super) received_count: AtomicU64,
-    /// How many reads have brought only a part of a packet.
+    /// How often a part of a packet has crossed the line, in either direction.
     pub(super) fragments: AtomicU64,
     /// Notified when the broker has sent something, and when the connection has ended.
-    pub(super) activity: Notify,
+    pub(crate) activity: Notify,
     /// Whether the connection is being read at the moment.
     pub(crate) listening: AtomicBool,
 }
@@ -202,15 +202,40 @@ impl SharedClient {
         client.unanswered() > 0 && client.claims().all(is_dropped)
     }
 
-    /// See [`Client::is_congested`].
-    pub(crate) fn is_congested(&self) -> bool {
-        self.lock().is_congested()
+    /// Returns how long a publisher has to wait, and may send a ping: see [`Client::next_send_at`].
+    pub(crate) fn prepare_wait(&self) -> Option<Duration> {
+        let now = self.now();
+        let next = self.lock().next_send_at(now);
+        if next != Some(now) {
+            self.io_waker.wake();
+        }
+        next.map(|at| at.saturating_sub(now))
+    }
+
+    /// See [`Client::room`].
+    pub(crate) fn room(&self) -> u64 {
+        self.lock().room(self.now())
+    }
+
+    /// See [`Client::too_slow_from`].
+    pub(crate) fn too_slow_from(&self) -> Option<u64> {
+        self.lock().too_slow_from(self.now())
+    }
+
+    /// See [`Client::transfer_time`].
+    pub(crate) fn transfer_time(&self) -> Duration {
+        self.lock().transfer_time()
+    }
+
+    /// See [`Client::unconfirmed_qos0`].
+    pub(crate) fn unconfirmed_qos0(&self) -> u64 {
+        self.lock().unconfirmed_qos0()
     }
 
     /// Whether a publisher or a request waits for a packet of the broker.
     pub(crate) fn awaits_answer(&self) -> bool {
         let client = self.lock();
-        client.unanswered() + client.requests() > 0 || client.is_congested()
+        client.unanswered() + client.requests() > 0 || client.unconfirmed_qos0() > 0
     }
 
     /// Completes when the broker has answered a ping behind everything that was sent, or when the
@@ -220,14 +245,15 @@ impl SharedClient {
         self.until(Client::is_confirmed).await;
     }
 
+    /// Asks the broker to confirm the QoS 0 messages.
+    pub(crate) fn request_confirmation(&self) {
+        self.with_client(Client::confirm_qos0);
+    }
+
     /// Completes when the broker has confirmed all written QoS 0 messages, or when the connection
     /// has ended.
     pub(crate) async fn confirm_qos0(&self) {
-        self.with_client(|client, now| {
-            if client.unconfirmed_qos0() > 0 {
-                client.ping(now);
-            }
-        });
+        self.request_confirmation();
         self.until(|client| client.unconfirmed_qos0() == 0).await;
     }
 
@@ -251,7 +277,7 @@ impl SharedClient {
         self.received_count.load(Ordering::Acquire)
     }
 
-    /// How many reads have brought only a part of a packet.
+    /// How often a part of a packet has crossed the line, in either direction.
     pub(crate) fn fragments(&self) -> u64 {
         self.fragments.load(Ordering::Relaxed)
     }
@@ -271,7 +297,7 @@ impl SharedClient {
             match timeout(within / CHECKS, &mut answer).await {
                 Ok(Ok(granted)) => return Ok(granted),
                 Ok(Err(_)) => return Err(SubscribeError::Ended),
-                // Messages arrive before the answer, or there is no room to read it. Keep waiting.
+                // The request or its answer is behind a message, or there is no room to read it.
                 Err(_) if arrived() != before || !self.listening.load(Ordering::Relaxed) => {
                     silent = 0;
                 }
@@ -298,35 +324,43 @@ impl SharedClient {
 }
 
 impl ResponseSlot {
+    /// Answers a message of QoS 0 that was written completely. Returns its confirmation, unless it is a
+    /// status message.
+    pub(super) fn written(self, counters: &Counters) -> Option<Confirmation> {
+        Some(self.release(&Answer::WRITTEN, counters)?.written())
+    }
+
     /// Passes the answer on, and frees the place in the window.
     pub(crate) fn complete(self, answer: Answer, counters: &Counters) {
+        if let Some(reply) = self.release(&answer, counters) {
+            reply.send(Ok(answer));
+        }
+    }
+
+    /// Frees the place in the window. Returns the reply of a forwarded message, which still needs the
+    /// answer.
+    fn release(self, answer: &Answer, counters: &Counters) -> Option<Reply> {
         match self {
             Self::Message(reply, place, retained) => {
-                counters.told(&answer);
-                if let (Some((echoes, digest)), Answer::Answered { code, .. }) = (retained, &answer)
+                counters.told(answer);
+                if let (Some((echoes, digest)), Answer::Answered { code, .. }) = (retained, answer)
                 {
                     let mut echoes = echoes.lock();
                     echoes.answered(digest, !code.is_refusal());
                 }
                 drop(place);
-                reply.send(Ok(answer));
+                Some(reply)
             }
             Self::Own(waiting, place) => {
                 drop(place);
                 // The receiver may have stopped waiting.
-                let _ = waiting.send(answer);
+                let _ = waiting.send(answer.clone());
+                None
             }
-            Self::Request(_) => {}
+            Self::Request(_) => None,
         }
     }
 }
-
-/// The answer for a QoS 0 message that was written completely.
-pub(super) const WRITTEN: Answer = Answer::Answered {
-    by: AckPacket::Written,
-    code: ReasonCode::SUCCESS,
-    reason_string: None,
-};
 
 /// Converts a broker's acknowledgement into the answer for the publisher.
 pub(crate) fn answer_of(ack: Ack) -> Answer {

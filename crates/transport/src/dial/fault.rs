@@ -46,6 +46,16 @@ impl EndpointError {
         }
     }
 
+    /// Whether the attempt has failed in the handshake of TLS or WebSocket.
+    pub(crate) fn has_reached_server(&self) -> bool {
+        matches!(
+            *self.fault,
+            EndpointFault::NotTls(_)
+                | EndpointFault::ClosedInUpgrade
+                | EndpointFault::WebSocketRefused { .. }
+        )
+    }
+
     pub(super) fn new(endpoint: &Endpoint, fault: EndpointFault) -> Self {
         Self {
             endpoint: endpoint.to_string(),

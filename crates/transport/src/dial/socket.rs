@@ -13,7 +13,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 use tokio::net::{TcpStream, UnixStream};
 use tokio::time::timeout;
 
-use super::EndpointFault;
+use super::{EndpointFault, TcpCounts};
 use crate::Duplex;
 use crate::dial::gate::ConnectionPermit;
 use crate::stats::Counters;
@@ -170,6 +170,23 @@ pub(crate) enum SocketHandle {
 }
 
 impl SocketHandle {
+    /// `None` if this is no TCP socket, or if the system does not tell its counts.
+    pub(crate) fn tcp_counts(&self) -> Option<TcpCounts> {
+        match self {
+            Self::Tcp(socket) => TcpCounts::of(socket),
+            Self::Unix(_) | Self::Embedded => None,
+        }
+    }
+
+    /// Whether TCP acknowledges received bytes at once. Linux soon forgets this, so call it before each read.
+    pub(crate) fn set_quick_acknowledgements(&self, are_quick: bool) {
+        #[cfg(target_os = "linux")]
+        if let Self::Tcp(socket) = self {
+            // The connection works without the option too.
+            let _ = rustix::net::sockopt::set_tcp_quickack(socket, are_quick);
+        }
+    }
+
     /// Closes the connection without waiting until the broker has read everything.
     pub(crate) fn close_unread(self, pass: &ConnectionPermit) {
         // The operating system would continue to send its buffer. If this contains a CONNECT that

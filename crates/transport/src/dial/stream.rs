@@ -88,6 +88,11 @@ impl BrokerStream {
         std::mem::replace(&mut self.received, total) < total && !pinged
     }
 
+    /// How many bytes had been read from the socket at the last [`BrokerStream::take_received`].
+    pub(crate) const fn received(&self) -> u64 {
+        self.received
+    }
+
     fn top(&mut self) -> io::Result<Pin<&mut dyn Duplex>> {
         match &mut self.layers {
             Layers::Bare(channel) => Ok(Pin::new(channel)),

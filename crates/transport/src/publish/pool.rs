@@ -16,8 +16,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Answer, BoxFuture, Clock, ConnectionLimits, LinkState, Outage, Permit, Publication,
-    ReconnectOutcome, Sink, Topic, Unanswered, process_task,
+    BindingKey, BoxFuture, Clock, ConnectionLimits, LinkState, Outage, Permit, Publication,
+    ReconnectOutcome, Sink, Topic, process_task,
 };
 use bridge_transport_kit::{SessionStats, SessionWriter};
 use futures_util::future::{join_all, select_all};
@@ -34,9 +34,6 @@ use crate::{SessionConfig, SessionKind};
 
 /// The most messages in the buffer of one connection, however fast it is.
 pub(crate) const MAX_BUFFERED: u16 = 1_000;
-/// The lane counts ages in whole milliseconds. It has to agree that a message has expired, or it would
-/// offer that message again behind newer ones.
-const EXPIRY_MARGIN: Duration = Duration::from_millis(10);
 
 /// The connections of a session with `connections`, as one sink.
 #[derive(Debug)]
@@ -78,11 +75,19 @@ impl WriterPool {
             status: None,
             ..config.clone()
         });
+        let start = |config, depends_on| {
+            let identity = WriterIdentity::ClientId;
+            MqttWriter::begin(config, identity, clock.clone(), permit.cloned(), depends_on)
+        };
+        let further: Vec<_> = further.map(|config| start(config, Vec::new())).collect();
+        let covered = further.iter().filter(|_| config.status.is_some());
+        let first = start(
+            config.clone(),
+            covered.map(|it| it.shared.clone()).collect(),
+        );
         let levels = Arc::new(Mutex::new(BufferLevels::new(config.connections.into())));
         let (mut members, mut tasks) = (Vec::new(), JoinSet::new());
-        for (index, config) in std::iter::once(config.clone()).chain(further).enumerate() {
-            let identity = WriterIdentity::ClientId;
-            let writer = MqttWriter::begin(config, identity, clock.clone(), permit.cloned());
+        for (index, writer) in std::iter::once(first).chain(further).enumerate() {
             let (buffer, messages) = mpsc::channel(MAX_BUFFERED.into());
             let (shared, taken) = (writer.shared.clone(), Arc::new(Notify::new()));
             let work = publish_buffered(messages, shared, index, levels.clone(), taken.clone());
@@ -102,7 +107,7 @@ impl WriterPool {
         }
     }
 
-    fn writers(&self) -> impl Iterator<Item = &MqttWriter> {
+    fn writers(&self) -> impl DoubleEndedIterator<Item = &MqttWriter> {
         self.members.iter().map(|member| &member.writer)
     }
 
@@ -166,8 +171,13 @@ impl Sink for WriterPool {
     }
 
     fn outage(&self) -> Option<Outage> {
-        let (writer, mut outage) = self.writers().find_map(|it| Some((it, it.outage()?)))?;
-        if self.writers().any(|it| it.link().is_up()) {
+        // The first connection may only wait for the others.
+        let mut down = self
+            .writers()
+            .rev()
+            .filter_map(|it| Some((it, it.outage()?)));
+        let (writer, mut outage) = down.next()?;
+        if self.status_topic.is_some() || self.writers().any(|it| it.link().is_up()) {
             outage.reason = format!(
                 "{} (client id {}; all {} connections are needed)",
                 outage.reason,
@@ -176,6 +186,15 @@ impl Sink for WriterPool {
             );
         }
         Some(outage)
+    }
+
+    fn recall(&self, binding: &BindingKey) {
+        self.writers().for_each(|it| it.recall(binding));
+    }
+
+    fn transfer_time(&self) -> Duration {
+        let times = self.writers().map(Sink::transfer_time);
+        times.max().unwrap_or_default()
     }
 
     fn throttled_by(&self) -> Option<String> {
@@ -240,26 +259,11 @@ async fn publish_buffered(
     levels: Arc<Mutex<BufferLevels>>,
     taken: Arc<Notify>,
 ) {
-    while let Some((handle, mut publication, offered_at)) = messages.recv().await {
-        let outgoing = &mut publication.outgoing;
-        let size = outgoing.message.size();
-        // The expiry counts down in the buffer too (I08).
-        let waited = shared.line.now().saturating_sub(offered_at);
-        let seconds = waited.as_secs().try_into().unwrap_or(u32::MAX);
-        let expiry = &mut outgoing.message.properties.message_expiry;
-        *expiry = expiry.map(|it| it.saturating_sub(seconds).max(1));
-        let mut sent_at = None;
-        if outgoing
-            .expires_in
-            .is_some_and(|it| waited > it + EXPIRY_MARGIN)
-        {
-            // The lane applies `on_expired`.
-            publication
-                .reply
-                .send(Ok(Answer::Unanswered(Unanswered::Recalled)));
-        } else if !publication.reply.is_abandoned() {
-            // An abandoned message is left out, because it is still in its queue after the stop.
-            handle.send(&shared, vec![publication]).await;
+    while let Some((handle, publication, offered_at)) = messages.recv().await {
+        let (size, mut sent_at) = (publication.outgoing.message.size(), None);
+        // An abandoned message is left out, because it is still in its queue after the stop.
+        if !publication.reply.is_abandoned() {
+            handle.send(&shared, vec![publication], offered_at).await;
             sent_at = shared.link.get().is_up().then(|| shared.line.now());
         }
         levels.lock().removed(index, size, sent_at);

@@ -1,22 +1,30 @@
-//! Publishes on one connection: adapts each message to the limits of the broker, and waits for a
-//! place in the window.
+//! Publishes on one connection: adapts each message to the limits of the broker, and waits for its
+//! turn, for room on the line, and for a place in the window.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use bridge_core::{
-    AdmissionError, ConnectionLimits, Message, Properties, Publication, QoS, Reply, bundle,
+    AdmissionError, Answer, ConnectionLimits, Message, Properties, Publication, QoS, Quantity,
+    Reply, Unanswered, bundle,
 };
 use bridge_mqtt::PublishResult;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
+use tokio::time::timeout;
 use tracing::warn;
 
 use super::WriterShared;
 use super::packet::{self, DowngradePolicies, Downgrades};
+use super::turns::TurnQueue;
 use crate::Protocol;
 use crate::connection::{ResponseSlot, SharedClient, answer_of};
+
+/// The lane counts ages in whole milliseconds. It has to agree that a message has expired, or it would
+/// offer that message again behind newer ones.
+const EXPIRY_MARGIN: Duration = Duration::from_millis(10);
 
 /// The access to one connection for publishing.
 #[derive(Debug)]
@@ -25,8 +33,7 @@ pub(super) struct PublishHandle {
     /// The free places in the window, given out in the order of the calls. Closed when the
     /// connection has ended.
     window_permits: Arc<Semaphore>,
-    /// One permit, so that no call overtakes a QoS 0 message that waits for a congested line.
-    qos0_order: Semaphore,
+    turns: TurnQueue,
     /// No more messages are accepted.
     closed: AtomicBool,
     /// The kinds of adaptation that were logged on this connection.
@@ -38,12 +45,11 @@ pub(super) struct PublishHandle {
 struct AdaptedMessage {
     message: Message,
     reply: Reply,
+    /// See [`Outgoing::expires_in`](bridge_core::Outgoing::expires_in).
+    expires_in: Option<Duration>,
     given_up: Downgrades,
     properties_lost: bool,
 }
-
-/// The turns in which a message may be published.
-type PublishTurns<'a> = [Option<SemaphorePermit<'a>>; 2];
 
 /// Tells the callers that their messages were not sent, because there is no connection.
 pub(super) fn link_down(replies: impl IntoIterator<Item = Reply>) {
@@ -52,20 +58,44 @@ pub(super) fn link_down(replies: impl IntoIterator<Item = Reply>) {
     }
 }
 
+impl AdaptedMessage {
+    /// Counts the expiry down (I08). An expired message goes back to the lane, which applies `on_expired`.
+    fn after_wait(mut self, waited: Duration) -> Option<Self> {
+        if self
+            .expires_in
+            .is_some_and(|it| waited > it + EXPIRY_MARGIN)
+        {
+            (self.reply).send(Ok(Answer::Unanswered(Unanswered::Recalled)));
+            return None;
+        }
+        let seconds = waited.as_secs().try_into().unwrap_or(u32::MAX);
+        let expiry = &mut self.message.properties.message_expiry;
+        *expiry = expiry.map(|it| it.saturating_sub(seconds).max(1));
+        Some(self)
+    }
+}
+
 impl PublishHandle {
     pub(super) fn new(limits: ConnectionLimits, window_permits: Arc<Semaphore>) -> Self {
         Self {
             limits,
             window_permits,
-            qos0_order: Semaphore::new(1),
+            turns: TurnQueue::default(),
             closed: AtomicBool::new(false),
             logged_adaptations: Mutex::default(),
         }
     }
 
-    /// How many messages can be published without waiting. Zero with declared rates, because each
-    /// message waits for the limiter.
-    pub(super) fn room(&self, line: &SharedClient) -> usize {
+    /// See [`Sink::room`](bridge_core::Sink::room).
+    pub(super) fn room(&self, line: &SharedClient) -> Quantity {
+        Quantity {
+            entries: self.free_places(line) as u64,
+            bytes: line.room(),
+        }
+    }
+
+    /// Zero with declared rates, because each message waits for the limiter.
+    fn free_places(&self, line: &SharedClient) -> usize {
         if line.limiter.is_active() {
             0
         } else {
@@ -73,29 +103,52 @@ impl PublishHandle {
         }
     }
 
-    /// Publishes the messages in their order, as many at a time as the window allows.
-    pub(super) async fn send(&self, shared: &WriterShared, run: Vec<Publication>) {
-        let adapted = run.into_iter().filter_map(|it| self.adapt(shared, it));
+    /// Publishes the messages in their order, as many at a time as the line and the window allow. The lane
+    /// has offered them at the monotonic time `offered_at`.
+    pub(super) async fn send(
+        &self,
+        shared: &WriterShared,
+        run: Vec<Publication>,
+        offered_at: Duration,
+    ) {
+        let too_slow_from = shared.line.too_slow_from();
+        let adapted = (run.into_iter()).filter_map(|it| self.adapt(shared, it, too_slow_from));
         let mut run: VecDeque<_> = adapted.collect();
+        let Some(sender) = run.front().map(|it| it.reply.sender()) else {
+            return;
+        };
+        let bytes = run.iter().map(|it| it.message.size()).sum();
+        let turn = self.turns.join(sender, bytes);
         while let Some(first) = run.front() {
-            let Some((mut places, _turns)) = self.acquire_place(&shared.line, &first.message).await
+            turn.first().await;
+            let Some((mut places, _rate_turn)) =
+                self.acquire_place(&shared.line, &first.message).await
             else {
                 break;
             };
-            let more = self.room(&shared.line).min(run.len() - 1);
+            if !turn.is_first() {
+                continue;
+            }
+            let more = self.free_places(&shared.line).min(run.len() - 1);
             let permits = Arc::clone(&self.window_permits);
             if let Ok(more) = permits.try_acquire_many_owned(more.try_into().unwrap_or(0)) {
                 places.merge(more);
             }
-            if !self.publish(shared, &mut run, places) {
+            if !self.publish(shared, &mut run, places, offered_at) {
                 break;
             }
         }
         link_down(run.into_iter().map(|it| it.reply));
     }
 
-    /// Adapts a message to the limits of the broker, or refuses it (I05).
-    fn adapt(&self, shared: &WriterShared, publication: Publication) -> Option<AdaptedMessage> {
+    /// Adapts a message to the limits of the broker, or refuses it (I05). It is not sent if it has at
+    /// least `too_slow_from` bytes.
+    fn adapt(
+        &self,
+        shared: &WriterShared,
+        publication: Publication,
+        too_slow_from: Option<u64>,
+    ) -> Option<AdaptedMessage> {
         let (config, reply) = (&shared.config, publication.reply);
         let mut message = publication.outgoing.message;
         let mut properties_lost =
@@ -115,9 +168,14 @@ impl PublishHandle {
             reply.send(Err(AdmissionError::Refused(why)));
             return None;
         }
+        if too_slow_from.is_some_and(|bytes| message.size() >= bytes) {
+            reply.send(Ok(Answer::Unanswered(Unanswered::TooSlow)));
+            return None;
+        }
         Some(AdaptedMessage {
             message,
             reply,
+            expires_in: publication.outgoing.expires_in,
             given_up,
             properties_lost,
         })
@@ -129,25 +187,28 @@ impl PublishHandle {
         &'a self,
         line: &'a SharedClient,
         message: &Message,
-    ) -> Option<(OwnedSemaphorePermit, PublishTurns<'a>)> {
-        let rate_turn = self.rate_turn(line, message).await.ok()?;
-        let is_qos0 = message.qos == QoS::AtMostOnce;
-        let must_wait =
-            self.qos0_order.available_permits() == 0 || (is_qos0 && line.is_congested());
-        let turn = if must_wait {
-            self.qos0_order.acquire().await.ok()
-        } else {
-            None
-        };
-        if must_wait && is_qos0 {
-            line.until(|client| !client.is_congested() || self.window_permits.is_closed())
-                .await;
+    ) -> Option<(OwnedSemaphorePermit, Option<SemaphorePermit<'a>>)> {
+        loop {
+            let heard = line.activity.notified();
+            if self.is_closed() {
+                return None;
+            }
+            match line.prepare_wait() {
+                Some(Duration::ZERO) => break,
+                Some(left) => drop(timeout(left, heard).await),
+                None => heard.await,
+            }
         }
+        let rate_turn = self.rate_turn(line, message).await.ok()?;
         let place = Arc::clone(&self.window_permits)
             .acquire_owned()
             .await
             .ok()?;
-        (!self.closed.load(Ordering::Acquire)).then_some((place, [turn, rate_turn]))
+        (!self.is_closed()).then_some((place, rate_turn))
+    }
+
+    fn is_closed(&self) -> bool {
+        self.closed.load(Ordering::Acquire) || self.window_permits.is_closed()
     }
 
     /// Publishes the first messages of `run`, at most one for each place. Returns `false` if the
@@ -157,21 +218,19 @@ impl PublishHandle {
         shared: &WriterShared,
         run: &mut VecDeque<AdaptedMessage>,
         mut places: OwnedSemaphorePermit,
+        offered_at: Duration,
     ) -> bool {
-        let (line, counters, before) = (&shared.line, &shared.counters, run.len());
+        let (line, counters) = (&shared.line, &shared.counters);
         line.with_client(|client, now| {
             // The connection that these places belong to may have ended in the meantime.
             while !self.window_permits.is_closed() {
-                let waits = |next: &AdaptedMessage| {
-                    next.message.qos == QoS::AtMostOnce && client.is_congested()
+                let place = places.split(1).filter(|_| client.room(now) > 0);
+                let Some((place, next)) = place.and_then(|it| Some((it, run.pop_front()?))) else {
+                    client.next_send_at(now);
+                    return true;
                 };
-                if run.len() < before && run.front().is_some_and(waits) {
-                    return true;
-                }
-                let Some((place, next)) =
-                    places.split(1).and_then(|it| Some((it, run.pop_front()?)))
-                else {
-                    return true;
+                let Some(next) = next.after_wait(now.saturating_sub(offered_at)) else {
+                    continue;
                 };
                 let message = &next.message;
                 shared.order().publishing(message);

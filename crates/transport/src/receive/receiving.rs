@@ -66,7 +66,9 @@ impl DeliveryHandler {
     /// counts as late until the inbox is empty.
     fn is_answer_late(&mut self, cx: &mut Context<'_>) -> bool {
         let shared = &self.shared;
-        let answers = shared.counters.answered.get();
+        // A message of QoS 0 counts as answered when it is written, but only its confirmation is progress.
+        let unconfirmed = shared.acks.line.unconfirmed_qos0();
+        let answers = shared.counters.answered.get().saturating_sub(unconfirmed);
         let waits = shared.writer.role.publishes() && shared.acks.line.awaits_answer();
         self.answer_delay
             .take_if(|(timer, before)| !timer.is_elapsed() && (!waits || *before != answers));

@@ -241,11 +241,14 @@ impl SessionLifecycle {
                  sent without the retain flag, or with QoS 0"
             );
         }
-        let delay = if disconnect_reason.is_unreachable() {
+        let mut delay = if disconnect_reason.is_unreachable() {
             self.reconnect.unreachable(all, rand::random())
         } else {
             self.reconnect.failed(all, rand::random())
         };
+        if broker.tls.is_some() && disconnect_reason.has_reached_server() {
+            delay = delay.max(self.reconnect.spent_handshake(self.clock.monotonic()));
+        }
         let reason = disconnect_reason.to_string();
         self.record_outage(broker, &reason, delay);
         if self.logged.is_new(broker, &reason) {

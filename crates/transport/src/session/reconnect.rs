@@ -9,6 +9,7 @@
 //!
 //! A connection that was open for [`STABLE_AFTER`] ends a row. A source drops messages while it waits.
 //! So a session that subscribes waits at most a second, unless the broker has stated a reason (I36).
+//! Only attempts that each cost a TLS handshake slow down, after a minute (I37).
 
 use std::time::Duration;
 
@@ -43,6 +44,11 @@ const JITTER_DIVISOR: u32 = 5;
 /// which repeats each time the other client reconnects.
 const FORGOTTEN_AFTER: Duration = Duration::from_secs(300);
 
+/// If attempts that cost a TLS handshake have failed for this time, each is followed by
+/// [`HANDSHAKE_DELAY`]. One handshake each second would cost 160 MB a day.
+const HANDSHAKES_SLOW_AFTER: Duration = Duration::from_secs(60);
+const HANDSHAKE_DELAY: Duration = Duration::from_secs(10);
+
 /// A connection that ended although the session wanted to keep it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct LostConnection {
@@ -73,6 +79,8 @@ pub(crate) struct ReconnectPolicy {
     /// The takeovers that the broker has reported since the last stable connection.
     taken_over: u32,
     latest_takeover: Option<Duration>,
+    /// The first and the latest of the failed attempts in a row that have cost a TLS handshake.
+    handshakes: Option<(Duration, Duration)>,
 }
 
 impl ReconnectPolicy {
@@ -87,6 +95,7 @@ impl ReconnectPolicy {
             short_lived: 0,
             taken_over: 0,
             latest_takeover: None,
+            handshakes: None,
         }
     }
 
@@ -114,6 +123,16 @@ impl ReconnectPolicy {
         self.cap_for_source(delay, random)
     }
 
+    /// Records that a failed attempt has cost a TLS handshake. Returns the shortest delay before the next
+    /// one. The `reconnect` setting is the limit.
+    pub(crate) fn spent_handshake(&mut self, now: Duration) -> Duration {
+        let row = (self.handshakes).filter(|(_, latest)| now < *latest + HANDSHAKES_SLOW_AFTER);
+        let first = row.map_or(now, |(first, _)| first);
+        self.handshakes = Some((first, now));
+        let is_slow = now.saturating_sub(first) >= HANDSHAKES_SLOW_AFTER;
+        HANDSHAKE_DELAY.min(self.backoff.max_delay()) * u32::from(is_slow)
+    }
+
     /// If the session subscribes, limits `delay` to a second, or to a longer `reconnect.min`.
     fn cap_for_source(&mut self, delay: Duration, random: u32) -> Duration {
         let second = Backoff::default().delay(1, random);
@@ -133,6 +152,7 @@ impl ReconnectPolicy {
     }
 
     const fn record_uptime(&mut self, uptime: Duration) {
+        self.handshakes = None;
         if uptime.as_millis() >= LASTING_AFTER.as_millis() {
             (self.failures, self.refused) = (0, 0);
         }

@@ -9,7 +9,7 @@ use bridge_testkit::{
 use futures_util::future::join_all;
 
 use crate::common::{DEADLINE, admit, code, config, message, publish, up, within, writer};
-use crate::world::behaving;
+use crate::world::{behaving, send_all};
 
 const MAY_HAVE_BEEN_SENT: Answer = Answer::Unanswered(Unanswered::MayHaveBeenSent);
 
@@ -45,11 +45,9 @@ async fn a_takeover_in_the_middle_of_a_burst_is_seen_though_our_writes_fail() {
     });
     let writer = writer(config(broker.port(), "w"));
     up(&writer, 0).await;
-    let mut answers = Vec::new();
-    for _ in 0..20 {
-        answers.push(admit(&writer, message("t", vec![7; 64 << 10], QoS::AtLeastOnce)).await);
-    }
-    for answer in within("all are told", join_all(answers)).await {
+    let small = message("t", "first", QoS::AtLeastOnce);
+    let burst = vec![small, message("t", vec![7; 4 << 20], QoS::AtLeastOnce)];
+    for answer in within("all are told", send_all(&writer, burst)).await {
         assert!(matches!(answer, Answer::Unanswered(_)));
     }
     up(&writer, 1).await;

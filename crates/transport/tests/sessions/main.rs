@@ -35,6 +35,7 @@ mod redeliveries;
 mod rotation;
 mod shutdown;
 mod silent_peers;
+mod slow_lines;
 mod stale_subscriptions;
 mod status;
 mod subscriptions;

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use bridge_core::{Answer, QoS, Sink, Unanswered};
+use bridge_core::{Answer, Backoff, QoS, Sink, Unanswered};
 use bridge_testkit::{Behaviour, CutMode, Proxy, RawPublish, ScriptedBroker, wait_until};
+use bridge_transport::SessionConfig;
 use futures_util::future::join_all;
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
 use crate::common::{
     DEADLINE, admit, code, config, message, publish, reader, subscribed, take, up, within, writer,
@@ -15,6 +16,14 @@ use crate::world::accepting;
 
 const SECOND: Duration = Duration::from_secs(1);
 const WAYS: [Way; 4] = [Way::Plain, Way::Tls, Way::WebSocket, Way::SecureWebSocket];
+
+/// A session whose keep-alive ends before the [`DEADLINE`] of a test.
+fn short_keep_alive(port: u16) -> SessionConfig {
+    SessionConfig {
+        keep_alive: SECOND * 10,
+        ..config(port, "w")
+    }
+}
 
 #[tokio::test(start_paused = true)]
 async fn a_message_may_take_longer_than_all_timeouts_to_reach_the_broker() {
@@ -96,7 +105,7 @@ async fn the_half_open_line_of_a_busy_source_is_replaced_long_before_the_keep_al
 async fn qos_0_that_is_lost_on_a_half_open_line_is_counted() {
     let broker = accepting();
     let proxy = Proxy::start(broker.port()).await;
-    let writer = writer(config(proxy.port(), "w"));
+    let writer = writer(short_keep_alive(proxy.port()));
     for qos in [QoS::AtMostOnce, QoS::AtLeastOnce] {
         publish(&writer, message("t", "confirmed", qos)).await;
     }
@@ -113,7 +122,7 @@ async fn qos_0_that_is_lost_on_a_half_open_line_is_counted() {
     within("it closes", writer.close()).await;
     let stats = writer.stats();
     let lost = stats.answered - broker.publish_count() as u64;
-    assert!((1..1_000).contains(&lost), "{lost}");
+    assert!((1..300).contains(&lost), "{lost}");
     assert_eq!(stats.unconfirmed_qos0, lost);
 }
 
@@ -121,7 +130,7 @@ async fn qos_0_that_is_lost_on_a_half_open_line_is_counted() {
 async fn a_half_open_destination_is_an_outage_and_no_fault_of_the_message() {
     let broker = accepting();
     let proxy = Proxy::start(broker.port()).await;
-    let writer = writer(config(proxy.port(), "w"));
+    let writer = writer(short_keep_alive(proxy.port()));
     up(&writer, 0).await;
     proxy.cut(CutMode::HalfOpen);
     let answer = admit(&writer, message("t", "x", QoS::AtLeastOnce)).await;
@@ -130,4 +139,28 @@ async fn a_half_open_destination_is_an_outage_and_no_fault_of_the_message() {
         Answer::Unanswered(Unanswered::Interrupted)
     );
     assert_eq!(writer.stats().answer_timeouts, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn i37_a_source_is_tried_every_second_but_tls_handshakes_slow_down_after_a_minute() {
+    for (way, later) in [(Way::Plain, 100..=200), (Way::Tls, 9..=11)] {
+        // A load balancer without its broker.
+        let broker = ScriptedBroker::in_memory(|connection| async move { connection.close() });
+        let path = Path::to(broker.port(), way).await;
+        let _reader = reader(
+            SessionConfig {
+                backoff: Backoff::default(),
+                ..path.session("r")
+            },
+            "t",
+        );
+        sleep(SECOND * 60).await;
+        let in_first_minute = path.proxy.connections();
+        sleep(SECOND * 100).await;
+        let afterwards = path.proxy.connections() - in_first_minute;
+        assert!(
+            in_first_minute >= 55 && later.contains(&afterwards),
+            "{way:?}: {in_first_minute}, {afterwards}"
+        );
+    }
 }

@@ -8,7 +8,7 @@ use bridge_core::{AdmissionError, Answer, QoS, Sink, Source, Unanswered};
 use bridge_testkit::{Behaviour, Proxy, PublishReply, RawPacket, ScriptedBroker, wait_until};
 
 use crate::common::{DEADLINE, admit, config, message, reader, up, within, writer};
-use crate::world::{accepting, behaving};
+use crate::world::{accepting, behaving, send_all};
 
 #[tokio::test(start_paused = true)]
 async fn closing_with_a_full_window_answers_everything_and_disconnects() {
@@ -119,24 +119,21 @@ async fn acknowledged_and_unknown_and_never_sent_add_up_when_a_full_window_is_cl
     }));
     let proxy = Proxy::start(broker.port()).await;
     let writer = writer(config(proxy.port(), "w"));
-    let mut answers = Vec::new();
-    for n in 0..COUNT {
-        if n == 10 {
-            wait_until("ten arrive and five are answered", DEADLINE, || {
-                broker.publish_count() == 10 && writer.stats().answered == 5
-            })
-            .await;
-            proxy.stall();
-        }
-        // The messages are larger than all buffers on the way, so the last ones are never sent.
-        let size = if n < 10 { 1 } else { 512 * 1024 };
-        let message = message("t", vec![0; size], QoS::AtLeastOnce);
-        answers.push(tokio::spawn(admit(&writer, message).await));
-    }
-    within("it closes", writer.close()).await;
+    up(&writer, 0).await;
+    let messages = |size, count| vec![message("t", vec![0; size], QoS::AtLeastOnce); count];
+    let (small, large) = tokio::join!(send_all(&writer, messages(1, 10)), async {
+        wait_until("ten arrive and five are answered", DEADLINE, || {
+            broker.publish_count() == 10 && writer.stats().answered == 5
+        })
+        .await;
+        proxy.stall();
+        // The line has no room for the last ones, so they are never sent.
+        let large = send_all(&writer, messages(512 * 1024, COUNT - 10));
+        tokio::join!(large, within("it closes", writer.close())).0
+    });
     let (mut answered, mut unknown, mut never) = (0, 0, 0);
-    for answer in answers {
-        match within("told", answer).await.unwrap() {
+    for answer in small.into_iter().chain(large) {
+        match answer {
             Answer::Answered { .. } => answered += 1,
             Answer::Unanswered(Unanswered::NeverSent) => never += 1,
             Answer::Unanswered(_) => unknown += 1,

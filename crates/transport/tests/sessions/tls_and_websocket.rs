@@ -180,7 +180,7 @@ async fn a_peer_that_stops_reading_is_given_up_at_the_deadline_on_every_kind_of_
         let mut settings = path.session("w");
         settings.write_timeout = Duration::from_millis(100);
         settings.answer_timeout = Duration::from_secs(60);
-        settings.keep_alive = Duration::from_secs(60);
+        settings.keep_alive = Duration::from_secs(10);
         let writer = writer(settings);
         up(&writer, 0).await;
         path.proxy.stall();
@@ -199,8 +199,8 @@ async fn a_peer_that_stops_reading_is_given_up_at_the_deadline_on_every_kind_of_
             assert!(matches!(answer, Answer::Unanswered(_)), "{way:?}");
         }
         assert!(
-            began.elapsed() < Duration::from_secs(20),
-            "{way:?}: long before the keep-alive"
+            began.elapsed() < Duration::from_secs(15),
+            "{way:?}: soon after the keep-alive"
         );
         path.proxy.resume();
         up(&writer, 1).await;

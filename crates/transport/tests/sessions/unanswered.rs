@@ -11,7 +11,7 @@ use bridge_testkit::{
 use futures_util::future::join_all;
 
 use crate::common::{admit, code, config, message, publish, up, within, writer};
-use crate::world::{accepting, behaving, idle};
+use crate::world::{accepting, behaving, idle, send_all};
 
 const MAY_HAVE_BEEN_SENT: Answer = Answer::Unanswered(Unanswered::MayHaveBeenSent);
 
@@ -47,15 +47,13 @@ async fn unsent_messages_are_distinguished_from_possibly_sent_ones() {
     })
     .await;
     proxy.stall();
-    // The messages are larger than all buffers on the way, so the last ones are never sent.
-    let mut stuck = Vec::new();
-    for _ in 0..8 {
-        let large = message("t", vec![0; 1024 * 1024], QoS::AtLeastOnce);
-        stuck.push(admit(&writer, large).await);
-    }
-    proxy.cut(CutMode::Reset);
+    // The line has no room for the last ones, so they are never sent.
+    let large = vec![message("t", vec![0; 1024 * 1024], QoS::AtLeastOnce); 8];
+    let (answers, ()) = tokio::join!(within("stuck", send_all(&writer, large)), async {
+        idle().await;
+        proxy.cut(CutMode::Reset);
+    });
     assert_eq!(within("sent", sent).await, MAY_HAVE_BEEN_SENT);
-    let answers = within("stuck", join_all(stuck)).await;
     let first_never = answers
         .iter()
         .position(|answer| *answer == Answer::Unanswered(Unanswered::NeverSent))
@@ -77,7 +75,7 @@ async fn all_are_told_that_it_has_ended(cut: bool) {
     let proxy = Proxy::start(broker.port()).await;
     let mut settings = config(proxy.port(), "w");
     settings.write_timeout = Duration::from_millis(if cut { 60_000 } else { 400 });
-    settings.answer_timeout = Duration::from_secs(if cut { 60 } else { 6 });
+    settings.keep_alive = Duration::from_secs(if cut { 60 } else { 6 });
     let writer = writer(settings);
     let mut all = vec![admit(&writer, message("t", "open", QoS::AtLeastOnce)).await];
     bridge_testkit::wait_until("it arrives", crate::common::DEADLINE, || {
@@ -88,14 +86,14 @@ async fn all_are_told_that_it_has_ended(cut: bool) {
     // The messages are larger than all buffers on the way.
     let large = message("t", vec![0; 4 << 20], QoS::AtLeastOnce);
     all.push(admit(&writer, large).await);
-    idle().await;
-    for _ in 0..50 {
-        all.push(admit(&writer, message("t", "x", QoS::AtLeastOnce)).await);
-    }
-    if cut {
-        proxy.cut(CutMode::Reset);
-    }
-    let answers = within("all are told", join_all(all)).await;
+    let waiting = send_all(&writer, vec![message("t", "x", QoS::AtLeastOnce); 50]);
+    let (waiting, ()) = tokio::join!(within("all are told", waiting), async {
+        idle().await;
+        if cut {
+            proxy.cut(CutMode::Reset);
+        }
+    });
+    let answers = [within("all are told", join_all(all)).await, waiting].concat();
     let sent = if cut {
         [Unanswered::MayHaveBeenSent; 2]
     } else {

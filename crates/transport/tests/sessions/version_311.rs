@@ -207,14 +207,11 @@ async fn a_peer_that_reads_nothing_more_is_left_at_the_deadline() {
     });
     let mut settings = config_311(broker.port(), "w");
     settings.write_timeout = Duration::from_millis(100);
+    settings.keep_alive = Duration::from_secs(10);
     let writer = writer(settings);
     up(&writer, 0).await;
-    let mut answers = Vec::new();
-    for _ in 0..20 {
-        let large = message("t", vec![0; 1 << 20], QoS::AtLeastOnce);
-        answers.push(admit(&writer, large).await);
-    }
-    let unanswered = within("all end", join_all(answers)).await;
+    let large = vec![message("t", vec![0; 1 << 20], QoS::AtLeastOnce); 20];
+    let unanswered = within("all end", crate::world::send_all(&writer, large)).await;
     assert!(
         unanswered
             .iter()

@@ -1,11 +1,15 @@
 //! The world of these tests: Tokio's paused clock, and scripted brokers in memory.
 
+use std::collections::BTreeMap;
+use std::future::poll_fn;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bridge_core::{Answer, Answers, Message, Publication, Sink as _, Unanswered};
 use bridge_core::{BoxFuture, Clock};
 use bridge_testkit::{Behaviour, MemoryStream, RawPacket, RawPublish, ScriptedBroker, TokioClock};
+use bridge_transport::MqttWriter;
 use bridge_transport::{BrokerAddress, Dialer, Duplex, Network};
 
 /// Connects to ports in memory, and never to a real one.
@@ -53,4 +57,27 @@ pub(crate) async fn flood(broker: &ScriptedBroker, messages: impl IntoIterator<I
 /// Completes when no task can do anything more without time passing.
 pub(crate) async fn idle() {
     tokio::time::sleep(Duration::from_millis(1)).await;
+}
+
+/// Gives all messages to the writer in one call, and returns their answers. A message that still waits for
+/// the line when the connection ends counts as never sent.
+pub(crate) async fn send_all(writer: &MqttWriter, messages: Vec<Message>) -> Vec<Answer> {
+    let (mut answers, count) = (Answers::default(), messages.len());
+    let run = messages
+        .into_iter()
+        .enumerate()
+        .map(|(tag, message)| Publication {
+            outgoing: message.into(),
+            reply: answers.reply(tag),
+        });
+    writer.send(run.collect()).await;
+    let mut all = BTreeMap::new();
+    while all.len() < count {
+        poll_fn(|cx| answers.poll_ready(cx)).await;
+        all.extend(answers.take());
+    }
+    let never = Answer::Unanswered(Unanswered::NeverSent);
+    all.into_values()
+        .map(|it| it.unwrap_or(never.clone()))
+        .collect()
 }

@@ -128,6 +128,7 @@ const CHANGES: &[(&str, &str)] = &[
     ("on_full: backpressure", "on_full: drop_oldest"),
     ("max_age: 7d", "max_age: 6d"),
     ("qos0: keep", "qos0: drop"),
+    ("keep: all", "keep: newest"),
     ("window: 15m", "window: 16m"),
     ("retry_interval: 2m", "retry_interval: 3m"),
     ("on_full: discard_newest", "on_full: hold"),

@@ -35,7 +35,9 @@ impl Lane {
             quantities.map(memory_of).sum()
         };
         MemoryUse {
-            active: of(&ACTIVE) + memory_of(self.deferrals.unsaved()),
+            active: of(&ACTIVE)
+                + memory_of(self.deferrals.unsaved())
+                + memory_of(self.unconfirmed.quantity()),
             delivered: of(&DELIVERED),
             cached: of(&CACHED) + memory_of(self.prefetcher.cache_size()),
             can_send: self.can_send(),
@@ -117,7 +119,7 @@ impl Lane {
 
     /// Gives back the memory that the lane does not use.
     pub(super) fn release_memory(&mut self) {
-        let (used, is_sending) = (self.memory_use(), self.entries.has(EntryGroup::InFlight));
+        let (used, is_sending) = (self.memory_use(), self.is_sending());
         (self.memory).release(used, self.prefetcher.is_reading(), is_sending);
         self.keys.update(&self.scheduler, &self.deferrals);
         let capacity = self.memory.idle_capacity();

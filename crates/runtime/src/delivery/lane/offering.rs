@@ -12,6 +12,7 @@ use bridge_core::{
 use bridge_trail::DropPolicy;
 
 use super::prefetcher::{PARKED_PAGE, READ_AHEAD, is_below};
+use super::replacing::NewestEntries;
 use super::verdict::TOO_LARGE;
 use super::{Lane, LaneEffect, UsageFn};
 use crate::CatchUpOrder;
@@ -75,6 +76,10 @@ impl Lane {
             };
             if entry.seq().is_some() && entry.message.stage == MessageStage::BeforeSteps {
                 return self.run_steps(handle, usage);
+            }
+            if self.takes_turn_or_is_replaced(handle) {
+                self.drop_message(handle, DropPolicy::Replaced);
+                continue;
             }
             let Some(outgoing) = self.map(handle) else {
                 continue;
@@ -182,11 +187,13 @@ impl Lane {
         let unsaved = [EntryGroup::GivenUp, EntryGroup::DeadLetterMove]
             .map(|group| self.entries.quantity(group).entries);
         let max = self.config.spec.max_in_flight;
+        let is_held_up = self.lifecycle.is_restarting()
+            || (self.config.orders_by_key() && self.recalls_at_stop())
+            || self.is_restoring()
+            || self.newest.as_ref().is_some_and(NewestEntries::is_scanning);
         self.can_send()
             && self.window.has_room(in_flight, self.entries.oldest_offer(), max, self.now())
-            && !self.lifecycle.is_restarting()
-            && !(self.config.orders_by_key() && self.recalls_at_stop())
-            && !self.is_restoring()
+            && !is_held_up
             && unsaved.iter().sum::<u64>() + self.deferrals.pending() < MAX_UNSAVED
             // Unanswered messages of an earlier connection have to be offered first.
             && (in_flight.entries == 0 || self.link.is_unchanged())
@@ -250,14 +257,16 @@ impl Lane {
             && next.is_none_or(|(_, entry)| self.sends_at_stop(&entry.message))
     }
 
-    /// Whether the sink has to give back the messages that it has not sent yet.
+    /// Whether the sink has to give back the messages that it has not sent yet, and has to get those
+    /// confirmed that it has written.
     pub(crate) fn take_recall(&mut self) -> bool {
         let is_held = self.window.take_recall();
-        self.entries.has(EntryGroup::InFlight)
+        let recalls = self.entries.has(EntryGroup::InFlight)
             && (is_held
                 || self.lifecycle.paused().is_some()
                 || self.lifecycle.is_restarting()
-                || self.recalls_at_stop())
+                || self.recalls_at_stop());
+        recalls || self.awaits_confirmations()
     }
 
     /// Whether the lane is stopping, and its oldest message in flight should stay in the queue. The

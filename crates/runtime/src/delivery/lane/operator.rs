@@ -76,11 +76,12 @@ impl Lane {
         }
     }
 
-    /// The undelivered messages that are only in memory, and whether each is in flight. Their
-    /// sources are not acknowledged yet.
+    /// The undelivered messages that are only in memory, and whether each is in flight. Either their
+    /// sources are not acknowledged yet, or they were sent with QoS 0 and are not confirmed yet.
     pub(crate) fn in_memory(&self) -> impl Iterator<Item = (Arc<StoredMessage>, bool)> {
         let entries = self.entries.all().filter(|entry| entry.token.is_some());
-        entries.map(|entry| (entry.message.clone(), entry.offer().is_some()))
+        let written = self.unconfirmed.messages().map(|it| (it.clone(), true));
+        (entries.map(|entry| (entry.message.clone(), entry.offer().is_some()))).chain(written)
     }
 
     /// When the first deferred message with the key of `message` is retried.
@@ -171,7 +172,7 @@ impl Lane {
     /// Finds or creates the entry of a stored message; `None` while the store is writing or
     /// deferring the message. A created entry is not scheduled, so the caller has to drop it or
     /// give it up.
-    fn load_waiting(
+    pub(super) fn load_waiting(
         &mut self,
         seq: Seq,
         message: &Arc<StoredMessage>,

@@ -37,6 +37,8 @@ pub(super) enum ReadPurpose {
     Parked(View, Topic, Seq),
     /// The next messages of a [spilled](crate::delivery::order::Scheduler::spill) key, which has this range.
     Spilled(Topic, RangeInclusive<Seq>),
+    /// This many entries behind this one, for [`queue.keep: newest`](super::replacing).
+    Newest(View, Option<Seq>, usize),
 }
 
 /// The progress of reading.
@@ -277,6 +279,7 @@ impl Prefetcher {
             ReadPurpose::Queue => (View::Queue, self.queue.read_to, READ_AHEAD),
             ReadPurpose::Parked(view, _, seq) => (*view, before(*seq), PARKED_PAGE),
             ReadPurpose::Spilled(_, range) => (View::Queue, before(*range.start()), READ_AHEAD),
+            ReadPurpose::Newest(view, after, entries) => (*view, *after, READ_AHEAD.min(*entries)),
         };
         self.running = Some(RunningRead {
             purpose,
@@ -341,7 +344,7 @@ impl Prefetcher {
             ReadPurpose::Queue if running.rewound => page.clear(),
             ReadPurpose::Queue if last.is_none() && running.grown => {}
             ReadPurpose::Queue => self.queue.advance(last),
-            ReadPurpose::Spilled(..) => {}
+            ReadPurpose::Spilled(..) | ReadPurpose::Newest(..) => {}
             ReadPurpose::Parked(..) => {
                 let readable = |entry: &StoredEntry| Some((entry.seq, entry.message.clone().ok()?));
                 self.cache = page.iter().filter_map(readable).collect();
@@ -368,7 +371,7 @@ impl Prefetcher {
     }
 }
 
-fn before(seq: Seq) -> Option<Seq> {
+pub(super) fn before(seq: Seq) -> Option<Seq> {
     seq.get().checked_sub(1).map(Seq::new)
 }
 

@@ -128,6 +128,9 @@ impl Lane {
         if let Some(ReadPurpose::Spilled(key, range)) = purpose {
             return self.refill(&key, &range, page, last);
         }
+        if let Some(ReadPurpose::Newest(view, after, _)) = purpose {
+            return self.read_newest(view, after, page, last);
+        }
         if let Some(ReadPurpose::Parked(view, key, seq)) = purpose {
             let is_wanted = match view {
                 View::Deferred => self.deferrals.get(&key, seq).is_some(),
@@ -217,7 +220,7 @@ impl Lane {
         }
     }
 
-    fn prefetched(&mut self, seq: Seq, message: Arc<StoredMessage>) {
+    pub(super) fn prefetched(&mut self, seq: Seq, message: Arc<StoredMessage>) {
         if !self.scheduler.is_parked(seq) {
             let entry = self.stored_entry(seq, message);
             let spilled = self.scheduler.spilled(entry.key());

@@ -102,6 +102,29 @@ pub(crate) struct LaneActivity {
     pub(crate) unreadable: Option<StoreError>,
 }
 
+/// The times of a message when it leaves its binding.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct OutcomeTimes {
+    ended: Timestamp,
+    /// The time since its arrival at the bridge.
+    age: Duration,
+    /// See [`durations`].
+    took: Duration,
+    queued: Option<Duration>,
+}
+
+impl OutcomeTimes {
+    pub(super) fn of(entry: &LaneEntry, time: &AgeTracker) -> Self {
+        let (took, queued) = durations(entry, time);
+        Self {
+            ended: time.now().wall,
+            age: time.age(entry.message.arrived()),
+            took,
+            queued,
+        }
+    }
+}
+
 /// Reports for one lane, and remembers what the log has said.
 #[derive(Debug)]
 pub(super) struct Reporter {
@@ -223,7 +246,8 @@ impl Reporter {
         self.show(entry, TapEventKind::Queued, time);
     }
 
-    pub(super) fn delivered(
+    /// The destination has taken a message. Its outcome is reported separately.
+    pub(super) fn accepted(
         &mut self,
         entry: &LaneEntry,
         outcome: MessageOutcome,
@@ -240,17 +264,22 @@ impl Reporter {
         }
         self.refusal_log
             .accepted(&entry.message.message.topic, time.now().monotonic);
-        if let MessageOutcome::Dropped(policy) = outcome {
-            return self.dropped(entry, policy, time);
-        }
+    }
+
+    pub(super) fn delivered(
+        &mut self,
+        entry: &LaneEntry,
+        outcome: MessageOutcome,
+        times: OutcomeTimes,
+    ) {
         let metrics = &self.config.metrics;
-        metrics.delivered(time.age(entry.message.arrived()), durations(entry, time).1);
+        metrics.delivered(times.age, times.queued);
         match entry.origin {
             EntryOrigin::Source => metrics.published.inc(),
             EntryOrigin::Operator | EntryOrigin::Queue => metrics.replayed.inc(),
             EntryOrigin::Deferred => metrics.deferred_recovered.inc(),
         }
-        self.record(entry, (outcome, None, time.now().wall), time);
+        self.record_at(entry, outcome, None, times);
         self.watchers
             .notify(entry.message.id, WatchResult::Delivered);
     }
@@ -258,11 +287,13 @@ impl Reporter {
     pub(super) fn dropped(&mut self, entry: &LaneEntry, policy: DropPolicy, time: &AgeTracker) {
         if !matches!(
             policy,
-            DropPolicy::Step(_) | DropPolicy::Skipped | DropPolicy::Purged
+            DropPolicy::Step(_) | DropPolicy::Skipped | DropPolicy::Purged | DropPolicy::Replaced
         ) {
             self.activity.last_drop = Some((policy, time.now().monotonic));
         }
-        if entry.origin == EntryOrigin::Source && entry.is_unsent() {
+        if entry.origin == EntryOrigin::Source
+            && (entry.is_unsent() || policy == DropPolicy::Unconfirmed)
+        {
             self.config.metrics.dropped_live(policy);
         } else {
             self.config.metrics.dropped_queued(policy);
@@ -571,11 +602,34 @@ impl Reporter {
         end: (MessageOutcome, Option<Seq>, Timestamp),
         time: &AgeTracker,
     ) {
-        self.show(entry, TapEventKind::Ended(end.0), time);
-        let ((outcome, seq, ended), (took, _)) = (end, durations(entry, time));
-        let topic = entry.topic.clone();
-        self.config
-            .record(&entry.message, topic, outcome, seq, ended, took);
+        let (outcome, seq, ended) = end;
+        let times = OutcomeTimes {
+            ended,
+            ..OutcomeTimes::of(entry, time)
+        };
+        self.record_at(entry, outcome, seq, times);
+    }
+
+    fn record_at(
+        &self,
+        entry: &LaneEntry,
+        outcome: MessageOutcome,
+        seq: Option<Seq>,
+        times: OutcomeTimes,
+    ) {
+        let (
+            message,
+            OutcomeTimes {
+                ended,
+                took,
+                queued,
+                ..
+            },
+        ) = (&entry.message, times);
+        if self.config.taps.are_open() {
+            (self.config).show(message, ended, took, queued, TapEventKind::Ended(outcome));
+        }
+        (self.config).record(message, entry.topic.clone(), outcome, seq, ended, took);
     }
 
     fn show(&self, entry: &LaneEntry, event: TapEventKind, time: &AgeTracker) {

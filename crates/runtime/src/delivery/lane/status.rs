@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bridge_core::{LinkState, StoreError, StoreUsage, Timestamp};
 
+use super::replacing::NewestEntries;
 use super::reporter::LaneActivity;
 use super::store_writer::RETRY_SLACK;
 use super::{Lane, LanePhase, UsageFn};
@@ -55,6 +56,8 @@ pub(crate) struct LaneStatus {
     pub(crate) waits_for_room: bool,
     /// Why the memory budget keeps the binding from sending, if it does.
     pub(crate) lacks_memory: Option<&'static str>,
+    /// Whether `queue.keep: newest` has no memory for some keys.
+    pub(crate) has_too_many_keys: bool,
     pub(crate) are_dead_letters_full: bool,
     /// Whether a request to the store has no answer yet.
     pub(crate) awaits_store: bool,
@@ -70,12 +73,12 @@ pub struct DeliveryProgress {
     /// Whether messages are in flight.
     pub awaits_answers: bool,
     /// The state of the way to the destination.
-    pub path: DeliveryPath,
+    pub path: Reachability,
 }
 
 /// The state of the way from a binding to its destination.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum DeliveryPath {
+pub enum Reachability {
     /// The binding sends, and waits for no answer.
     Open,
     /// The destination is connected. It has not answered a message yet, or it takes none.
@@ -147,11 +150,11 @@ impl Lane {
             last_delivered,
             awaits_answers: oldest.is_some(),
             path: match phase {
-                LanePhase::Paused => DeliveryPath::Halted,
-                LanePhase::LinkDown => DeliveryPath::Down,
-                _ if takes_none => DeliveryPath::Unresponsive,
-                _ if phase.sends() => DeliveryPath::Open,
-                _ => DeliveryPath::Halted,
+                LanePhase::Paused => Reachability::Halted,
+                LanePhase::LinkDown => Reachability::Down,
+                _ if takes_none => Reachability::Unresponsive,
+                _ if phase.sends() => Reachability::Open,
+                _ => Reachability::Halted,
             },
         }
     }
@@ -188,7 +191,8 @@ impl Lane {
             held: self.head.held().cloned(),
             hold: self.hold().cloned(),
             open: count(|entry| entry.seq().is_none() || !entry.is_unsent())
-                + self.deferrals.pending(),
+                + self.deferrals.pending()
+                + self.unconfirmed.quantity().entries,
             held_dead_letters: held_dead_letters.clone().count() as u64,
             held_dead_letters_since: held_dead_letters.min(),
             counted: count(|entry| entry.failures.is_some() && entry.deferred_seq().is_none())
@@ -205,6 +209,7 @@ impl Lane {
                 self.is_write_due(entry) && !self.queue_has_room(entry.size(), usage)
             }),
             lacks_memory: self.lacks_memory(),
+            has_too_many_keys: self.newest.as_ref().is_some_and(NewestEntries::is_full),
             are_dead_letters_full: self.reporter.are_dead_letters_full(),
             awaits_store: !self.writer.is_idle()
                 || self.prefetcher.is_reading()

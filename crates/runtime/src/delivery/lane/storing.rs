@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use bridge_core::{LinkState, Placement, Quantity, Seq, StoreError, StoreUsage};
+use bridge_core::{LinkState, Placement, Quantity, Seq, StoreError, StoreUsage, View};
 use bridge_trail::DropPolicy;
 
 use super::prefetcher::{READ_AHEAD, ReadPurpose, is_below, low_water};
@@ -60,7 +60,7 @@ impl Lane {
     /// When the oldest unwritten message is written, on the monotonic clock.
     pub(super) fn write_at(&self, entry: &LaneEntry) -> Option<Duration> {
         let (lifecycle, can_send) = (&self.lifecycle, self.can_send());
-        if lifecycle.is_restarting() && !self.entries.has(EntryGroup::InFlight) {
+        if lifecycle.is_restarting() && !self.is_sending() {
             // The restart waits only for the pending requests to the store. Another write would
             // delay it.
             return None;
@@ -199,6 +199,9 @@ impl Lane {
 
     /// Takes one step to make room for the message `new`, as the settings say.
     fn make_room(&mut self, new: EntryHandle, usage: UsageFn<'_>) {
+        if self.replace_for_room(new, usage) {
+            return self.review_newest();
+        }
         let (on_full, stored) = (self.config.spec.queue.on_full, usage());
         let drops = on_full == OnFull::DropOldest;
         let may_have_expired = stored.oldest.is_some_and(|at| self.config.exceeds_max_age(at, &self.time))
@@ -329,6 +332,7 @@ impl Lane {
         match *result {
             Ok(Some(seq)) if queues => self.queued(handle, seq, usage),
             Ok(seq) => {
+                self.note_leaving(handle);
                 if let Some(entry) = self.entries.remove(handle) {
                     entry.seq().inspect(|seq| self.prefetcher.removed(*seq));
                     self.reporter.dead_lettered(&entry, seq, &self.time);
@@ -347,6 +351,9 @@ impl Lane {
             return self.deferrals.not_saved(id);
         }
         let (key, seq) = id;
+        self.newest
+            .iter_mut()
+            .for_each(|it| it.deferral_saved(*seq));
         let reason = self
             .deferrals
             .get(key, *seq)
@@ -403,6 +410,8 @@ impl Lane {
                 .extend(entry.token.take().map(LaneEffect::Acknowledge));
             before
         });
+        self.newest.iter_mut().for_each(|it| it.appended(seq));
+        self.note_waiting(handle, View::Queue);
         if self.entries.get(handle).is_some_and(LaneEntry::is_unsent) {
             self.join_queue(handle);
         }
@@ -514,6 +523,7 @@ impl Lane {
     /// Removes a message that is only in memory, without settling it.
     fn leave(&mut self, handle: EntryHandle) -> Option<SettlementToken> {
         self.unschedule(handle);
+        self.note_leaving(handle);
         let entry = self.entries.remove(handle)?;
         self.config.metrics.left.inc();
         entry.token

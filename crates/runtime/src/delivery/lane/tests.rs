@@ -63,6 +63,7 @@ fn spec() -> BindingSpec {
             on_full: OnFull::Backpressure,
             max_age: None,
             qos0: crate::Qos0Policy::Keep,
+            keep: crate::KeepPolicy::All,
         },
         deferral: DeferralSpec {
             window: Duration::from_secs(900),

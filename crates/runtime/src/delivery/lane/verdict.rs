@@ -6,11 +6,12 @@ use std::time::Duration;
 use bridge_core::secrets::mask;
 use bridge_core::{
     AckPacket, AdmissionError, Answer, DeadLetterInfo, DeferInfo, Disposition, Reason, Refusal,
-    Topic, Unanswered, Verdict,
+    Topic, Unanswered, Verdict, View,
 };
 use bridge_trail::{DropPolicy, MessageOutcome};
 
 use super::prefetcher::DeferredExcess;
+use super::reporter::OutcomeTimes;
 use super::{Lane, LaneEffect};
 use crate::OnExpired;
 use crate::delivery::order::{
@@ -22,9 +23,9 @@ use crate::delivery::policy::{BlameDecision, DestinationFault, OfferAttempt};
 /// The first pause of a key whose address is missing or forbidden.
 const MIN_ADDRESS_RETRY: Duration = Duration::from_secs(1);
 /// The text for [`Reason::SuspectedTooLarge`].
-pub(super) const TOO_LARGE: &str = "a guess: the connection ends whenever a message of this size is \
-    sent, and the broker has accepted only smaller ones; a line that breaks during each long transfer \
-    looks the same";
+pub(crate) const TOO_LARGE: &str = "a guess: the connection ends whenever a message of this size is \
+    sent; raise the size limit of the broker, or `keep_alive` of the session if the line needs longer \
+    than that for the message";
 
 /// What happens to the key of a message that is requeued.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,13 +62,16 @@ impl Lane {
             |kind, detail| DestinationFault::new(kind, Reason::DestinationFailed, Some(detail));
         match answer {
             Ok(Answer::Skipped) => {
-                self.accepted(attempt, MessageOutcome::Dropped(DropPolicy::Skipped));
+                self.accepted(attempt, MessageOutcome::Dropped(DropPolicy::Skipped), None);
             }
-            Ok(Answer::Accepted) => self.accepted(attempt, MessageOutcome::Delivered),
+            Ok(Answer::Accepted) => self.accepted(attempt, MessageOutcome::Delivered, None),
             Ok(Answer::Answered {
                 by: AckPacket::Written,
                 ..
-            }) => self.accepted(attempt, MessageOutcome::Sent),
+            }) => self.accepted(attempt, MessageOutcome::Sent, None),
+            Ok(Answer::AwaitsConfirmation(number)) => {
+                self.accepted(attempt, MessageOutcome::Sent, Some(number));
+            }
             Ok(Answer::Answered {
                 by,
                 code,
@@ -134,7 +138,9 @@ impl Lane {
             attempt.evidence = None;
         }
         match disposition {
-            Disposition::Delivered => return self.accepted(attempt, MessageOutcome::Delivered),
+            Disposition::Delivered => {
+                return self.accepted(attempt, MessageOutcome::Delivered, None);
+            }
             Disposition::Keep => {
                 let fault = DestinationFault::new(FaultKind::Overload, reason, reason_string);
                 return self.fault(attempt, fault);
@@ -152,7 +158,13 @@ impl Lane {
 
     // === accepted ===
 
-    fn accepted(&mut self, attempt: &mut OfferAttempt, outcome: MessageOutcome) {
+    /// With a `confirmation`, the outcome is reported only when that has arrived.
+    fn accepted(
+        &mut self,
+        attempt: &mut OfferAttempt,
+        outcome: MessageOutcome,
+        confirmation: Option<u64>,
+    ) {
         let (handle, now) = (attempt.handle, self.now());
         attempt.was_suspected = matches!(
             self.unschedule(handle).map(|deferral| deferral.info.reason),
@@ -179,9 +191,21 @@ impl Lane {
         if (self.entries.first(EntryGroup::Unwritten)).is_some_and(|(first, _)| first == handle) {
             self.writes.progress(now);
         }
-        self.reporter.delivered(entry, outcome, &self.time);
+        self.reporter.accepted(entry, outcome, &self.time);
+        match (outcome, confirmation) {
+            (MessageOutcome::Dropped(policy), _) => {
+                self.reporter.dropped(entry, policy, &self.time);
+            }
+            (_, Some(number)) => self.unconfirmed.insert(number, entry, &self.time),
+            (_, None) => {
+                self.reporter
+                    .delivered(entry, outcome, OutcomeTimes::of(entry, &self.time));
+            }
+        }
         self.scheduler.answered(key, handle, true);
-        if entry.retain.offered && !entry.retain.overtaken {
+        let is_retained = entry.retain.offered && !entry.retain.overtaken;
+        self.note_accepted(handle, offer);
+        if is_retained {
             self.retained(handle);
         } else {
             self.settle(handle);
@@ -264,7 +288,7 @@ impl Lane {
     }
 
     fn unanswered(&mut self, attempt: &mut OfferAttempt, how: Unanswered) {
-        if how != Unanswered::NeverSent {
+        if !matches!(how, Unanswered::NeverSent | Unanswered::TooSlow) {
             self.config.metrics.unanswered.inc();
         }
         if !attempt.is_deferred {
@@ -339,6 +363,7 @@ impl Lane {
     /// Lets a message that was offered wait again, in its old position. It is parked if its key waits.
     fn requeue(&mut self, handle: EntryHandle, wait: KeyWait) {
         self.join_queue(handle);
+        self.note_waiting(handle, View::Queue);
         let evidence = self.entries.update(handle, |entry| entry.evidence.take());
         let Some((entry, evidence)) = self.entries.get(handle).zip(evidence) else {
             return;
@@ -532,6 +557,7 @@ impl Lane {
             .park_deferred(entry.key(), seq, reason, before.is_some());
         self.join_queue(handle);
         self.leave_queue(handle);
+        self.note_waiting(handle, View::Deferred);
         let Some(entry) = self.entries.remove(handle) else {
             return;
         };
@@ -671,6 +697,7 @@ impl Lane {
             });
             return;
         }
+        self.note_leaving(handle);
         let Some(entry) = self.entries.remove(handle) else {
             return;
         };

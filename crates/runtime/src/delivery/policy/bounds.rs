@@ -75,6 +75,7 @@ mod tests {
                 on_full: OnFull::Backpressure,
                 max_age: None,
                 qos0: Qos0Policy::Keep,
+                keep: crate::KeepPolicy::All,
             },
             dead_letters: &DeadLetterBounds {
                 max_entries: 10,

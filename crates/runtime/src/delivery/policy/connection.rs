@@ -254,6 +254,15 @@ impl Blame for ConnectionBlame {
         how: Unanswered,
         cx: &mut BlameContext<'_>,
     ) -> BlameDecision {
+        if how == Unanswered::TooSlow {
+            if attempt.is_stored() {
+                return BlameDecision::DeferOversized;
+            }
+            return BlameDecision::DeferWhenStored(KeyBackOff {
+                until: cx.now() + cx.settings.overload_delay(1),
+                in_bursts: false,
+            });
+        }
         let (alone, kind) = (self.is_alone(attempt), attempt.offer.kind);
         let closed = how == Unanswered::MayHaveBeenSent;
         if closed && !(alone && kind.is_probe()) {

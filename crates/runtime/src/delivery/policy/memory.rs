@@ -45,6 +45,8 @@ pub(crate) struct MessageMemory {
     evicted: u64,
     /// The size of the overdraft that the lane waits for; 0 if it needs none.
     wanted: u64,
+    /// Whether an offer or a read has to wait until the active messages are answered.
+    was_refused: bool,
 }
 
 /// The share of one lane for the keys that wait, and for their parked and deferred messages.
@@ -81,6 +83,7 @@ impl MessageMemory {
             overdraft: None,
             evicted: 0,
             wanted: 0,
+            was_refused: false,
         }
     }
 
@@ -151,6 +154,7 @@ impl MessageMemory {
         // If an offer already waits for an overdraft, do not take one here. The worker has to
         // receive it, because only then does it wake up and repeat the offer.
         if !used.can_send || used.active > 0 || self.needs_overdraft() {
+            self.was_refused = true;
             return false;
         }
         self.overdraft.take_if(|(_, was_offered)| *was_offered);
@@ -167,12 +171,17 @@ impl MessageMemory {
 
     /// Forgets the need for an overdraft, before the lane chooses its next step again.
     pub(crate) const fn forget_wanted(&mut self) {
-        self.wanted = 0;
+        (self.wanted, self.was_refused) = (0, false);
     }
 
     /// Whether the latest reservation has failed for lack of an overdraft.
     pub(crate) const fn needs_overdraft(&self) -> bool {
         self.wanted > 0
+    }
+
+    /// Whether this lane, or another one that needs an overdraft, may be waiting for the memory in use.
+    pub(crate) fn is_short(&self, used: MemoryUse) -> bool {
+        self.was_refused || self.overdraft.is_some() || self.is_filled_by(0, used)
     }
 
     /// Waits for the overdraft that the lane needs. The result goes to [`Self::add_overdraft`].

@@ -14,7 +14,8 @@ use std::time::Duration;
 use bridge_core::bundle::{self, BundleError};
 use bridge_core::{
     AckPacket, AdmissionError, Answer, BatchLimits, BoxFuture, DeliveryStore, LinkState,
-    LocalRefusal, Message, Publication, QoS, ReasonCode, Reply, Sink, Topic, Unanswered, Verdict,
+    LocalRefusal, Message, Publication, QoS, Quantity, ReasonCode, Reply, Sink, Topic, Unanswered,
+    Verdict,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
@@ -207,8 +208,8 @@ impl Sink for Bundler<'_> {
         Box::pin(ready(()))
     }
 
-    fn room(&self) -> usize {
-        usize::MAX
+    fn room(&self) -> Quantity {
+        Quantity::MAX
     }
 
     fn link(&self) -> LinkState {

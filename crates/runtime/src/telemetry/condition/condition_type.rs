@@ -127,7 +127,7 @@ condition_types! {
         "look at them with `mqtt-bridge dead-letters list`, remove the cause, then redrive or delete them; a redrive cannot repair the result of a step or a reading that was too late, so use `resend` for those";
     /// A policy has recently dropped messages.
     MessagesDropped "messages_dropped", Warning, "BridgeMessagesDropped",
-        "`mqtt-bridge find --state dropped` lists them; change the limit or the policy if this is not intended";
+        "`mqtt-bridge find --state dropped` lists them; if this is not intended, change the limit or the policy; for unconfirmed messages, set `qos: 1` at the binding";
     /// The bridge has recently acknowledged messages that no route takes.
     MessagesUnrouted "messages_unrouted", Warning, "BridgeMessagesDropped",
         "`mqtt-bridge find --state dropped` lists them; if you need them, add a route; the broker may have an old subscription, or may change topics";

@@ -27,6 +27,7 @@ fn binding(number: usize, sink: &str, topic: &str) -> BindingSpec {
             on_full: OnFull::Backpressure,
             max_age: None,
             qos0: bridge_runtime::Qos0Policy::Keep,
+            keep: bridge_runtime::KeepPolicy::All,
         },
         deferral: DeferralSpec {
             window: Duration::from_secs(1),

@@ -1,9 +1,11 @@
 //! Finds the waiting messages that the new limits of a binding would drop.
 
+use std::collections::HashSet;
+use std::hash::BuildHasher as _;
 use std::time::Duration;
 
 use bridge_core::{BindingKey, Quantity, ReadLimit, StoreUsage, StoredMessage, Timestamp, View};
-use bridge_runtime::{BindingSpec, OnExpired, OnFull, Qos0Policy};
+use bridge_runtime::{BindingSpec, KeepPolicy, OnExpired, OnFull, Qos0Policy};
 use tokio::time::timeout;
 
 use super::StoredQueues;
@@ -28,12 +30,13 @@ pub(super) fn are_stricter(old: Option<&BindingSpec>, new: &BindingSpec) -> bool
             drops_oldest.then_some(queue.max_entries),
             drops_oldest.then_some(queue.max_bytes),
             (queue.qos0 == Qos0Policy::Drop).then_some(0),
+            (queue.keep == KeepPolicy::Newest).then_some(0),
         ]
         .map(|limit| limit.unwrap_or(u64::MAX))
     };
     let mut pairs = limits(new)
         .into_iter()
-        .zip(old.map_or([u64::MAX; 4], limits));
+        .zip(old.map_or([u64::MAX; 5], limits));
     pairs.any(|(new, old)| new < old)
         || old.is_some_and(|old| {
             old.on_expired != new.on_expired && new.on_expired == OnExpired::Drop
@@ -49,6 +52,7 @@ pub(super) async fn count_dropped(
     usage: &StoreUsage,
 ) -> Option<u64> {
     let (mut dropped, mut queue) = (0, usage.own_queue().on_disk());
+    let mut keys = HashSet::new();
     let counting = async {
         for key in parts.iter().filter(|_| usage.waiting() > 0) {
             for view in [View::Deferred, View::Queue] {
@@ -67,7 +71,14 @@ pub(super) async fn count_dropped(
                             queue.entries = queue.entries.saturating_sub(1);
                             queue.bytes = queue.bytes.saturating_sub(bytes);
                         }
-                        dropped += u64::from(is_surplus || drops(spec, view, message, stored.now));
+                        // All messages of a key but one are replaced.
+                        let mut is_replaced = || {
+                            let own = spec.replacement_key(message, &spec.queue_key.route);
+                            let own = own.filter(|_| view == View::Queue);
+                            own.is_some_and(|it| !keys.insert(keys.hasher().hash_one(it)))
+                        };
+                        let is_dropped = is_surplus || drops(spec, view, message, stored.now);
+                        dropped += u64::from(is_dropped || is_replaced());
                     }
                 }
             }

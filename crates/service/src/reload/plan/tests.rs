@@ -87,6 +87,11 @@ async fn the_plan_says_where_each_queue_goes() {
         ),
         (
             "out: {",
+            "out: { queue: { keep: newest },",
+            Some(QueueFate::Dropped),
+        ),
+        (
+            "out: {",
             "out: { queue: { qos0: drop },",
             Some(QueueFate::Dropped),
         ),

@@ -14,7 +14,7 @@ use std::time::Duration;
 use bridge_core::{BindingKey, DeliveryStore as _, QueueOwnership as _, ReadLimit};
 use bridge_queue_postgres::{OtherOwner, SendState, SharedStore};
 use bridge_runtime::RouteSpec;
-use bridge_runtime::operator::{DeliveryPath, RunningBinding, RuntimeHandle};
+use bridge_runtime::operator::{Reachability, RunningBinding, RuntimeHandle};
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{info, warn};
 
@@ -110,7 +110,7 @@ impl TransferTask {
             let mut history = known.map(|it| it.history).unwrap_or_default();
             let mut progress = binding.progress();
             if !self.store.may_send(key) {
-                progress.path = DeliveryPath::Halted;
+                progress.path = Reachability::Halted;
             }
             let state = history.observe(progress, &binding.usage(), now);
             let shared = SharedBinding {

@@ -138,8 +138,9 @@ impl ClientHarness {
             );
         }
         let said = self.said().into_iter();
-        said.map(|packet| match packet {
-            codec::RawPacket::Publish(publish) => publish,
+        said.filter_map(|packet| match packet {
+            codec::RawPacket::Publish(publish) => Some(publish),
+            codec::RawPacket::PingReq if qos == QoS::AtMostOnce => None,
             other => panic!("{other:?}"),
         })
         .collect()

@@ -60,6 +60,11 @@ impl Judge<'_> {
             affects
                 && match condition.kind {
                     ConditionType::DeadLetters => redrives,
+                    // Only in these worlds does one message need the line for so long.
+                    ConditionType::CatchingUp | ConditionType::QueueGrowing => {
+                        self.plan.bottleneck == Some(Bottleneck::LargeMessage)
+                            && (condition.cause.iter()).any(|it| it.contains("long transfer"))
+                    }
                     ConditionType::BindingPaused
                     | ConditionType::MessagesDeferred
                     | ConditionType::QueueBlocked

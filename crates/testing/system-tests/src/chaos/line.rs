@@ -33,6 +33,7 @@ pub async fn run(program: &Path, plan: &LinePlan, evidence: &Path) -> LineJudgem
         Box::pin(world::plain_tcp(plan)),
     );
     save("bridge.log", &ours.log);
+    save("times.txt", &ours.times(plan));
     save("mosquitto.log", &theirs.log);
     judge::judge(plan, &ours, &theirs, tcp)
 }

@@ -579,3 +579,10 @@ fn i17_when_one_replica_stops_the_other_is_there_within_its_penalty() {
         }
     }
 }
+
+#[test]
+fn i37_only_a_minute_of_handshakes_in_a_row_slows_the_attempts_down() {
+    let mut policy = slow_reconnect();
+    let delays = [0, 30, 60, 70, 3_600].map(|at| policy.spent_handshake(SECOND * at).as_secs());
+    assert_eq!(delays, [0, 0, 10, 10, 0]);
+}

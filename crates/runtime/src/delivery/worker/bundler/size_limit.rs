@@ -50,7 +50,13 @@ impl SizeLimit {
             Answer::Answered { by, code, .. } if Verdict::of(*by, *code) == Verdict::Accepted => {
                 self.accepted(size, now);
             }
-            Answer::Answered { code, .. } if count > 1 && *code == PACKET_TOO_LARGE => {
+            Answer::Answered {
+                code: PACKET_TOO_LARGE,
+                ..
+            }
+            | Answer::Unanswered(Unanswered::TooSlow)
+                if count > 1 =>
+            {
                 self.shrink(size).set_cooldown(MAX_LIFETIME);
                 return true;
             }

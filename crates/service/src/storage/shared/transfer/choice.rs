@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bridge_core::{ReadLimit, StoreUsage};
 use bridge_queue_postgres::{MemberShares, OtherOwner, SendState};
-use bridge_runtime::operator::{DeliveryPath, DeliveryProgress};
+use bridge_runtime::operator::{DeliveryProgress, Reachability};
 use tokio::time::Instant;
 
 /// The most that one transfer moves. A member with fewer messages than this has caught up.
@@ -88,8 +88,8 @@ impl LinkHistory {
             self.recent_failure
                 .map(|(recent_failure, _)| recent_failure),
         );
-        let is_up = matches!(path, DeliveryPath::Open | DeliveryPath::Unresponsive);
-        let fails = matches!(path, DeliveryPath::Down | DeliveryPath::Unresponsive);
+        let is_up = matches!(path, Reachability::Open | Reachability::Unresponsive);
+        let fails = matches!(path, Reachability::Down | Reachability::Unresponsive);
         let (up, failing) = (
             lasts(&mut self.up_since, is_up),
             lasts(&mut self.failing_since, fails),
@@ -176,7 +176,7 @@ pub(super) fn choose<'a>(
 
 #[cfg(test)]
 mod tests {
-    use DeliveryPath::{Down, Open, Unresponsive};
+    use Reachability::{Down, Open, Unresponsive};
     use SendState::{Backlogged, CaughtUp, NotDelivering, Unreachable};
     use bridge_core::Quantity;
     use bridge_queue_postgres::OwnerNote;
@@ -274,7 +274,7 @@ mod tests {
 
     /// The states after these looks: each has the second, the path, and the second of the last delivery.
     /// An unreachable binding gives its messages away.
-    fn states<const N: usize>(looks: [(u64, DeliveryPath, u64); N]) -> [SendState; N] {
+    fn states<const N: usize>(looks: [(u64, Reachability, u64); N]) -> [SendState; N] {
         let (start, mut history) = (Instant::now(), LinkHistory::default());
         looks.map(|(second, path, delivered)| {
             let progress = DeliveryProgress {

@@ -163,6 +163,9 @@ fn the_time_for_an_answer_begins_when_the_older_requests_are_answered() {
 #[test]
 fn a_message_of_qos_0_is_done_when_its_last_byte_is_written() {
     let mut talk = ClientHarness::new(Protocol::V5);
+    // The first message of QoS 0 would have a ping behind it.
+    talk.client.ping(talk.now);
+    talk.said();
     let begins = talk.written;
     let mut ends = Vec::new();
     for number in 0..5 {

@@ -108,7 +108,7 @@ impl SlowLink {
     }
 
     fn flood(&mut self) {
-        while !self.talk.client.is_congested() {
+        while self.talk.client.next_send_at(self.talk.now) == Some(self.talk.now) {
             self.publish(QoS::AtMostOnce, 1_000);
         }
     }
@@ -154,7 +154,7 @@ fn each_written_part_of_the_next_message_is_progress_until_the_writes_stall() {
         ));
     }
     assert!(matches!(
-        client.check_deadlines(SECOND * 1_170, true),
+        client.check_deadlines(SECOND * 1_220, true),
         KeepAliveStatus::Dead(_)
     ));
 }
@@ -181,7 +181,7 @@ fn a_broker_that_halts_before_or_after_reading_a_message_is_an_outage() {
         line.publish(QoS::AtLeastOnce, 1);
         line.wait(alive);
         line.bytes_per_tick = 0;
-        assert!(matches!(line.wait(40), Some((KeepAliveStatus::Dead(_), _))));
+        assert!(matches!(line.wait(90), Some((KeepAliveStatus::Dead(_), _))));
     }
 }
 
@@ -239,17 +239,22 @@ fn a_source_is_still_busy_while_a_large_message_arrives() {
 }
 
 #[test]
-fn writes_into_a_dead_line_are_no_progress_and_stay_unconfirmed() {
+fn qos_0_stops_within_seconds_in_a_dead_line_that_is_kept_for_the_keep_alive() {
     let mut line = SlowLink::of_kbit(128);
-    let publish = |line: &mut SlowLink| line.publish(QoS::AtMostOnce, 10);
+    let publish = |line: &mut SlowLink| {
+        if line.talk.client.next_send_at(line.talk.now).is_some() {
+            line.publish(QoS::AtMostOnce, 10);
+        }
+    };
     line.run(5, publish);
     line.wait(3);
     assert_eq!(line.talk.client.unconfirmed_qos0(), 0);
     line.bytes_per_tick = 0;
     assert!(matches!(
-        line.run(60, publish),
-        Some((KeepAliveStatus::Dead(_), ..=7))
+        line.run(90, publish),
+        Some((KeepAliveStatus::Dead(_), 62))
     ));
+    assert!((1..30).contains(&line.talk.client.unconfirmed_qos0()));
     let lost = line.buffer.iter().filter(|(_, packet)| *packet != PingReq);
     assert_eq!(line.talk.client.unconfirmed_qos0(), lost.count() as u64);
 }
@@ -257,7 +262,12 @@ fn writes_into_a_dead_line_are_no_progress_and_stay_unconfirmed() {
 #[test]
 fn an_answer_confirms_only_the_messages_before_its_request() {
     let mut line = SlowLink::of_kbit(128);
-    for qos in [QoS::AtMostOnce, QoS::AtLeastOnce, QoS::AtMostOnce] {
+    for qos in [
+        QoS::AtLeastOnce,
+        QoS::AtMostOnce,
+        QoS::AtLeastOnce,
+        QoS::AtMostOnce,
+    ] {
         line.publish(qos, 1);
     }
     line.wait(1);
@@ -266,7 +276,7 @@ fn an_answer_confirms_only_the_messages_before_its_request() {
 }
 
 #[test]
-fn rare_messages_cause_no_pings_also_after_a_burst() {
+fn rare_messages_cause_no_ping_in_a_packet_of_its_own_also_after_a_burst() {
     let mut line = SlowLink::of_kbit(128);
     line.receive(1_000);
     assert_eq!(line.wait(20), None);
@@ -274,9 +284,56 @@ fn rare_messages_cause_no_pings_also_after_a_burst() {
     for qos in [QoS::AtMostOnce, QoS::AtLeastOnce].repeat(20) {
         line.receive(1);
         line.publish(qos, 100);
-        assert_eq!(line.wait(3), None);
+        line.wait(1);
+        assert_eq!(
+            std::mem::take(&mut line.pings),
+            usize::from(qos == QoS::AtMostOnce)
+        );
+        assert_eq!((line.wait(2), line.pings), (None, 0));
     }
-    assert_eq!(line.pings, 0);
+}
+
+#[test]
+fn i28_a_session_that_only_publishes_waits_for_its_keep_alive() {
+    let mut line = SlowLink::of_kbit(128);
+    line.run(10, |line| line.publish(QoS::AtLeastOnce, 10));
+    line.bytes_per_tick = 0;
+    line.publish(QoS::AtLeastOnce, 10);
+    assert!(matches!(
+        line.wait(90),
+        Some((KeepAliveStatus::Dead(_), 62))
+    ));
+}
+
+#[test]
+fn i28_a_write_that_the_other_end_keeps_taking_extends_the_deadline_of_a_busy_source() {
+    let mut line = SlowLink::of_kbit(0);
+    line.receive(100);
+    line.publish(QoS::AtLeastOnce, 10);
+    let progresses = |line: &mut SlowLink| line.talk.client.write_progressed(line.talk.now);
+    assert_eq!(line.run(10, progresses), None);
+    assert!(matches!(line.wait(60), Some((_, 4..=5))));
+}
+
+#[test]
+fn a_size_is_too_slow_for_ten_minutes_after_two_closes_during_a_long_transfer() {
+    let mut line = SlowLink::of_kbit(8);
+    let mut closes_after = |seconds, bytes| {
+        line.talk.resume();
+        line.publish(QoS::AtLeastOnce, bytes);
+        line.talk.now += SECOND * seconds;
+        line.talk.client.closed_by_broker(line.talk.now);
+        line.talk.client.too_slow_from(line.talk.now).is_some()
+    };
+    let closes = [
+        (90, 500_000),
+        (10, 500_000),
+        (90, 100),
+        (90, 500_000),
+        (601, 100),
+    ];
+    let is_too_slow = closes.map(|(seconds, bytes)| closes_after(seconds, bytes));
+    assert_eq!(is_too_slow, [false, false, false, true, false]);
 }
 
 #[test]

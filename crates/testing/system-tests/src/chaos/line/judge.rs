@@ -22,7 +22,8 @@ pub enum LineFault {
     Lost,
     /// On a steady line, more than 5 % of the messages of a route have waited for the backlog of another one.
     Late,
-    /// On a steady line, a backlog has got less than 90 % of the rate that Mosquitto's bridge has reached.
+    /// On a steady line, a backlog has got less than 90 % of the rate of plain TCP, and also of that of
+    /// Mosquitto's bridge. Plain TCP has no headers of MQTT, so it alone would be too strict.
     Slow,
     /// More messages of QoS 0 are lost than with Mosquitto's bridge.
     LostQos0,
@@ -62,6 +63,11 @@ pub(super) fn judge(
 ) -> LineJudgement {
     let totals = [ours, theirs].map(|history| LineTotals::of(plan, history));
     let (mut faults, mut details) = (totals[0].faults_beside(&totals[1]), Vec::new());
+    if let Some(attempts) = plan.required_attempts() {
+        // Mosquitto's bridge tries less often than I37 demands, so only further attempts are a fault.
+        let is_frugal = totals[0].connections <= totals[1].connections + attempts;
+        faults.retain(|it| !(is_frugal && matches!(it, LineFault::Connections | LineFault::Bytes)));
+    }
     let limit = plan.line.round_trip + plan.longest_message() + MAX_WAIT;
     for (stream, (ours, theirs)) in plan
         .streams
@@ -72,10 +78,10 @@ pub(super) fn judge(
         let (topic, is_backlog) = (&stream.topic, stream.interval.is_zero());
         let (fault, detail) = if is_backlog {
             let [ours, theirs] = [ours, theirs].map(|it| last_arrival(it));
+            let is_slow = ours * 9 > theirs.max(tcp.unwrap_or_default()) * 10 + MAX_WAIT * 9;
             let tcp = tcp
                 .map(|it| format!(", plain TCP: {}", show(it)))
                 .unwrap_or_default();
-            let is_slow = ours * 9 > theirs * 10 + MAX_WAIT * 9;
             let detail = format!(
                 "{topic}: complete after {} (Mosquitto: {}{tcp})",
                 show(ours),
@@ -84,8 +90,9 @@ pub(super) fn judge(
             (is_slow.then_some(LineFault::Slow), detail)
         } else {
             let [ours, theirs] = [ours, theirs].map(|it| percentile_95(it));
-            // The broker decides in which order messages come down.
-            let is_late = stream.direction == StreamDirection::Up && ours > limit;
+            // The broker decides in which order messages come down, and its answers wait behind them.
+            let is_late =
+                stream.direction == StreamDirection::Up && !plan.has_download() && ours > limit;
             let detail = format!(
                 "{topic}: 95 % within {} (Mosquitto: {})",
                 show(ours),

@@ -128,6 +128,25 @@ impl LinePlan {
         self.outages.is_empty() && self.line.loss_percent == 0
     }
 
+    /// Whether a backlog comes down from the cloud.
+    pub(super) fn has_download(&self) -> bool {
+        let mut backlogs = self.streams.iter().filter(|it| it.interval.is_zero());
+        backlogs.any(|it| it.direction == StreamDirection::Down)
+    }
+
+    /// How often a source has to be tried while the load balancer has no broker: each second for a minute,
+    /// and then every ten seconds (I37). `None` without such an outage.
+    pub(super) fn required_attempts(&self) -> Option<u64> {
+        let outages = self
+            .outages
+            .iter()
+            .filter(|it| it.kind == OutageKind::NoBroker);
+        let seconds = outages.map(|it| it.length.as_secs());
+        seconds
+            .map(|it| it.min(60) + it.saturating_sub(60) / 10)
+            .reduce(u64::saturating_add)
+    }
+
     /// How long the line needs for the largest message, with the headers of its packets.
     pub(super) fn longest_message(&self) -> Duration {
         let largest = self.streams.iter().map(|it| it.size).max().unwrap_or(0);

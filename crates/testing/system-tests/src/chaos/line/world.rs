@@ -63,6 +63,8 @@ pub(super) async fn play(program: Option<&Path>, plan: &LinePlan) -> LineHistory
     let gateway = Gateway::start(program, plan, &cloud).await;
     let ports = [gateway.broker.port(), cloud.broker.port()];
     let clients = join_all(plan.streams.iter().map(|stream| connect(stream, ports))).await;
+    // A new session fetches the retained messages. Meanwhile each live message crosses the line twice.
+    sleep(4 * plan.line.round_trip).await;
     let start = Instant::now();
     let streams: Vec<_> = plan.streams.iter().map(|_| RefCell::default()).collect();
     let (mut publishing, mut receiving) = (Vec::new(), Vec::new());
@@ -127,9 +129,25 @@ pub(super) async fn plain_tcp(plan: &LinePlan) -> Option<Duration> {
     Some(start.elapsed())
 }
 
+impl LineHistory {
+    /// One line for each message: its topic, its number, and the seconds of its publishing and arrivals.
+    pub(super) fn times(&self, plan: &LinePlan) -> String {
+        let mut text = String::new();
+        for (stream, messages) in plan.streams.iter().zip(&self.streams) {
+            for (number, it) in messages.iter().enumerate() {
+                let times = std::iter::once(&it.published).chain(&it.arrivals);
+                let times: Vec<_> = times.map(Duration::as_secs_f32).collect();
+                writeln!(text, "{} {number} {times:.2?}", stream.topic).unwrap();
+            }
+        }
+        text
+    }
+}
+
 impl Cloud {
     async fn start(plan: &LinePlan) -> Self {
-        let mut broker = Mosquitto::builder().terse().max_queued_messages(1_000_000);
+        let broker = Mosquitto::builder().terse().stock();
+        let mut broker = broker.max_queued_messages(1_000_000);
         if plan.is_cloud_prepared {
             broker = broker.max_inflight_messages(1_000);
         }
@@ -290,15 +308,26 @@ async fn publish(
     messages: &RefCell<Vec<MessageTimes>>,
     start: Instant,
 ) {
-    for number in 0..stream.count {
-        sleep_until(start + stream.interval * number).await;
-        let message = numbered(&stream.topic, number.into(), stream.size as usize).qos(stream.qos);
+    // A backlog is published at once, or this client would be slower than a fast line.
+    let at_once = if stream.interval.is_zero() {
+        stream.count
+    } else {
+        1
+    };
+    for first in (0..stream.count).step_by(at_once.max(1) as usize) {
+        sleep_until(start + stream.interval * first).await;
+        let message = |number: u32| {
+            numbered(&stream.topic, number.into(), stream.size as usize).qos(stream.qos)
+        };
         let (published, arrivals) = (start.elapsed(), Vec::new());
-        messages.borrow_mut().push(MessageTimes {
+        let times = MessageTimes {
             published,
             arrivals,
-        });
-        let report = client.publish_all([message], 1).await;
+        };
+        messages.borrow_mut().extend(vec![times; at_once as usize]);
+        let report = client
+            .publish_all((first..first + at_once).map(message), 20)
+            .await;
         assert!(
             report.lost.is_none(),
             "the local broker takes each message: {report:?}"

@@ -1,0 +1,88 @@
+//! Settings of a queue that cannot do what their user expects.
+
+use super::*;
+
+/// What `check` says about a route from the session `from` to the session `to`, and whether it is valid.
+fn checked(from: &str, to: &str, route: &str, binding: &str) -> (bool, String) {
+    let (config, report) = validate(&format!(
+        r"bridge: {{ id: b }}
+data_dir: d
+sessions:
+  from: {{ url: mqtt://a, client_id: a, {from} }}
+  to: {{ url: mqtt://b, client_id: b, {to} }}
+routes:
+  r: {{ {route}, bindings: {{ out: {{ session: to, {binding} }} }} }}
+"
+    ));
+    (config.is_some(), report.render(ColorMode::Plain))
+}
+
+const COMMANDS: &str = "from: { session: from, topics: ['commands/#'] }";
+
+#[test]
+fn max_age_gets_a_warning_if_a_message_can_wait_longer_at_its_source() {
+    let filtered = format!("{COMMANDS}, steps: [filter: '$received < .valid_until']");
+    for (source, route, warns) in [
+        ("", COMMANDS, true),
+        ("session_expiry: 6s", COMMANDS, true),
+        ("session_expiry: 5s", COMMANDS, false),
+        ("session_mode: ephemeral", COMMANDS, false),
+        ("", &filtered, false),
+    ] {
+        let (is_valid, text) = checked(source, "", route, "queue: { max_age: 5s }");
+        assert!(is_valid, "{text}");
+        assert_eq!(
+            text.contains("Message Expiry Interval"),
+            warns,
+            "{source} {route}: {text}"
+        );
+    }
+}
+
+#[test]
+fn keep_newest_is_refused_where_an_old_message_could_arrive_last() {
+    let binding = "queue: { keep: newest }, catch_up: { order: live_first }";
+    let (is_valid, text) = checked("", "", COMMANDS, binding);
+    assert!(
+        !is_valid && text.contains("remove `catch_up.order`"),
+        "{text}"
+    );
+    assert!(checked("", "", COMMANDS, "queue: { keep: newest }").0);
+}
+
+#[test]
+fn sparkplug_on_several_connections_gets_a_warning_unless_it_is_decoded() {
+    let sparkplug = "from: { session: from, topics: ['plant/spBv1.0/#'] }";
+    let decoded = format!("{sparkplug}, steps: [decode: {{ format: sparkplug }}]");
+    for (destination, route, warns) in [
+        ("connections: 2", sparkplug, true),
+        ("", sparkplug, false),
+        ("connections: 2", COMMANDS, false),
+        ("connections: 2", &decoded, false),
+    ] {
+        let (is_valid, text) = checked("", destination, route, "");
+        assert!(is_valid, "{text}");
+        assert_eq!(
+            text.contains("Sparkplug needs the order"),
+            warns,
+            "{route}: {text}"
+        );
+    }
+}
+
+#[test]
+#[cfg(all(feature = "amqp", feature = "redis"))]
+fn max_age_gets_a_warning_at_a_source_with_a_queue_or_a_stream() {
+    for url in ["redis://a", "amqp://a"] {
+        let (_, report) = validate(&format!(
+            "bridge: {{ id: b }}
+data_dir: d
+sessions: {{ from: {{ url: '{url}' }}, to: {{ url: mqtt://b, client_id: b }} }}
+routes:
+  r: {{ from: {{ session: from, topics: [t] }}, bindings: {{ out: {{ session: to, queue: {{ max_age: 5s }} }} }} }}
+"
+        ));
+        let text = report.render(ColorMode::Plain);
+        assert!(text.contains("does not count the time"), "{url}: {text}");
+    }
+}
