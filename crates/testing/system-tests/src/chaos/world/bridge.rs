@@ -175,6 +175,11 @@ impl BridgeNode {
             let (route, binding) = (text(&view, "route"), text(&view, "binding"));
             // A replica also lists the bindings that only the other one has.
             if routes.iter().any(|running| running["name"] == route) {
+                let labels = [("route", &*route), ("binding", &*binding)];
+                if metrics.whole("bridge_received_total", &labels).is_none() {
+                    let problem = format!("{route}/{binding} runs only at the other replica");
+                    return Err(io::Error::other(problem));
+                }
                 let ledger = BindingLedger::of(&metrics, &route, &binding);
                 if !(ledger.balances() && ledger.is_drained()) {
                     return Err(io::Error::other(format!("{route}/{binding}: {ledger}")));
