@@ -54,6 +54,15 @@ pub(crate) struct ByteWindow {
     large_message_end: u64,
     /// Until when large messages are sent earlier: see [`SPEED_UP_FOR`].
     speeds_up_until: Duration,
+    /// Where the measurement of the latest late answer began, until the answers come in time again.
+    before_late: Option<MeasurementStart>,
+}
+
+/// A measurement of the rate covers the bytes that were confirmed since then.
+#[derive(Debug, Clone, Copy)]
+struct MeasurementStart {
+    confirmed: u64,
+    at: Duration,
 }
 
 /// Why messages wait.
@@ -72,8 +81,8 @@ pub(crate) struct WindowMark {
     pub(crate) at: Duration,
     last_message_at: Duration,
     sent: u64,
-    confirmed: u64,
-    crossing_since: Duration,
+    start: MeasurementStart,
+    before_late: Option<MeasurementStart>,
 }
 
 impl Default for ByteWindow {
@@ -99,6 +108,7 @@ impl ByteWindow {
             was_full: false,
             large_message_end: 0,
             speeds_up_until: now,
+            before_late: None,
         }
     }
 
@@ -126,8 +136,11 @@ impl ByteWindow {
             at: now,
             last_message_at: self.last_message_at,
             sent: self.sent,
-            confirmed: self.confirmed,
-            crossing_since: self.crossing_since,
+            start: MeasurementStart {
+                confirmed: self.confirmed,
+                at: self.crossing_since,
+            },
+            before_late: self.before_late,
         }
     }
 
@@ -172,13 +185,23 @@ impl ByteWindow {
             self.peak_size = 0;
         }
         self.is_queueing = delay > self.round_trip.get() + BATCH_TIME / 2;
-        let (bytes, took) = (
-            mark.sent - mark.confirmed,
-            now.saturating_sub(mark.crossing_since),
-        );
+        let since = |it: MeasurementStart| (mark.sent - it.confirmed, now.saturating_sub(it.at));
+        let (bytes, took) = since(mark.start);
         // On a long line, the horizon is little more than the round trip, and would allow only slow growth.
         let doubled = 2 * self.round_trip.get() * u32::from(!self.is_queueing);
-        let measured = scale(bytes, self.horizon().max(doubled), took).min(bytes * MAX_GROWTH);
+        let mut measured = scale(bytes, self.horizon().max(doubled), took).min(bytes * MAX_GROWTH);
+        // Bytes that have waited for a lost packet are confirmed in a burst, and the line seems faster than
+        // it is. So the window grows only as far as a measurement allows that includes the wait.
+        if let Some((bytes, took)) = mark.before_late.map(since) {
+            measured = measured.min(scale(bytes, self.horizon(), took).max(self.size));
+        }
+        if mark.sent == self.sent {
+            self.before_late = None;
+        } else if delay > self.horizon() {
+            self.before_late = Some(mark.start);
+        } else if mark.before_late.is_some() {
+            self.before_late = None;
+        }
         // A quick answer to few bytes does not show that the line could not carry more. Neither does a late
         // one, if far more bytes are behind it: a single lost packet may have delayed it.
         let may_shrink = (delay > self.horizon() || now >= self.sized_at + VALID_FOR)
@@ -275,4 +298,26 @@ fn min_size(horizon: Duration) -> u64 {
 fn scale(bytes: u64, time: Duration, took: Duration) -> u64 {
     let scaled = u128::from(bytes) * time.as_micros() / took.as_micros().max(1);
     scaled.try_into().unwrap_or(u64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn i40_answers_that_come_in_a_burst_after_a_lost_packet_do_not_widen_the_window() {
+        let millis = Duration::from_millis;
+        let mut window = ByteWindow::new(millis(200), Duration::ZERO);
+        let send = |window: &mut ByteWindow, bytes, at| {
+            window.sent(bytes, millis(at));
+            window.mark(millis(at))
+        };
+        // The line carries 4,000 bytes a second.
+        let (first, second) = (send(&mut window, 1_000, 0), send(&mut window, 8_000, 0));
+        window.confirmed(first, millis(2_200));
+        let third = send(&mut window, 100, 2_200);
+        window.confirmed(second, millis(2_450));
+        window.confirmed(third, millis(2_500));
+        assert_eq!(window.size, 4_000);
+    }
 }
