@@ -37,7 +37,8 @@ pub use route::settings::{BindingSection, RouteDirection, RouteSection, SourceSe
 pub use route::spec::{
     ArchivePolicy, BindingSpec, CatchUp, CatchUpOrder, DeadLetterBounds, DeferralSpec,
     DeliveryMode, DurableStep, KeepPolicy, OnDeadLettersFull, OnExpired, OnFull, Qos0Policy,
-    QueueBounds, ReplacementKey, ReplayPolicy, RetainPolicy, RouteSpec, StepSpec, is_state_queue,
+    QueueBounds, ReplacementKey, ReplayPolicy, RetainPolicy, RouteSpec, StepSpec, doubled_backlogs,
+    is_state_queue,
 };
 pub use runtime::{
     OfflineRuntime, Runtime, RuntimeFailure, RuntimeParts, RuntimeStartError, ShutdownReport,

@@ -103,6 +103,16 @@ pub fn is_state_queue(key: &BindingKey) -> bool {
         .is_some_and(|id| (id.binding.binding.as_str(), id.session.as_str()) == STATE_QUEUE)
 }
 
+/// Each session whose backlog two of `routes` send to one place, with the retired route and the one that
+/// moves.
+pub fn doubled_backlogs(routes: &[RouteSpec]) -> impl Iterator<Item = (&Name, [&RouteSpec; 2])> {
+    let moving = routes.iter().filter(|it| it.moved_from.is_some());
+    moving.flat_map(move |moving| {
+        let all = routes.iter();
+        all.filter_map(move |it| Some((it.doubled_backlog(moving)?, [it, moving])))
+    })
+}
+
 impl RouteSpec {
     /// The steps of the route and of its bindings whose state survives a restart.
     pub fn durable_steps(&self) -> Vec<DurableStep> {
@@ -178,6 +188,22 @@ impl RouteSpec {
     /// Whether the route takes only the backlog of this session.
     pub fn drains(&self, session: &Name) -> bool {
         self.sources().any(|source| source == session) && !self.subscribes_at(session)
+    }
+
+    /// The session whose backlog this retired route and `other` would both send to one place, because
+    /// `other` moves away from that session.
+    fn doubled_backlog<'a>(&self, other: &'a Self) -> Option<&'a Name> {
+        let old = other.moved_from.as_ref()?;
+        let has_same_place = |own: &BindingSpec| {
+            let mut fed = other.bindings.iter().filter(|it| other.feeds(it));
+            self.feeds(own) && fed.any(|it| (&it.sink, &it.topic) == (&own.sink, &own.topic))
+        };
+        let doubles = self.retired
+            && self.name != other.name
+            && self.sources().any(|it| it == old)
+            && (self.subscriptions.iter()).any(|it| other.overlaps(&it.filter))
+            && self.bindings.iter().any(has_same_place);
+        doubles.then_some(old)
     }
 
     /// Whether the route has a `$share` filter.
@@ -294,6 +320,11 @@ pub struct BindingSpec {
 }
 
 impl BindingSpec {
+    /// The id of the destination session. A rename does not change it.
+    pub fn sink_id(&self) -> Name {
+        QueueId::of(&self.queue_key).map_or_else(|| self.sink.clone(), |id| id.session)
+    }
+
     /// Says that `max_in_flight` limits a backlog, and what would help.
     pub fn describe_window(&self) -> String {
         let window = self.max_in_flight;

@@ -9,7 +9,7 @@ use super::{LeaveFacts, RuntimeStatus, ServiceFacts};
 use crate::reconcile::retirement::backlog;
 use crate::status::diagnosis;
 use crate::topology::{DrainStage, Topology};
-use crate::{ConditionType, Symptom};
+use crate::{ConditionType, Symptom, doubled_backlogs};
 
 const UNCERTAIN: &str = "the store may have messages that this replica cannot see";
 
@@ -55,6 +55,15 @@ pub(crate) fn check(
         let is_in_use = topology.routes.iter().any(|it| it.subscribes_at(session));
         if remaining.is_none() && !is_standby && is_in_use {
             symptom = symptom.because("a guess, because other routes still read with this session");
+        }
+        if let Some(remaining) = remaining
+            && let Some((_, [retired, moving])) =
+                doubled_backlogs(&topology.routes).find(|(old, _)| *old == session)
+        {
+            symptom = symptom.because(format!(
+                "routes {} and {} both deliver its backlog, so their destination gets it twice; {remaining}",
+                retired.name, moving.name
+            ));
         }
         symptoms.push(symptom);
     }

@@ -8,7 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use bridge_core::{Name, QueueId, Store, StoreUsage, Subscription, Timestamp};
 use bridge_dlq_admin::ReloadPlan;
 use bridge_dlq_admin::types::{PlannedQueue, QueueFate};
-use bridge_runtime::{BindingSpec, DurableStep, QueueNames, QueueRecord, RouteSpec, RuntimeStatus};
+use bridge_runtime::{
+    BindingSpec, DurableStep, QueueNames, QueueRecord, RouteSpec, RuntimeStatus, doubled_backlogs,
+};
 use bridge_transport_kit::Roles;
 
 use crate::config::routes::BACK;
@@ -67,6 +69,7 @@ pub(crate) async fn plan_with(
     }
     let mut objections = lost_sources(old, new, status);
     objections.extend(lost_shares(old, new));
+    objections.extend(newly_doubled_backlogs(old, new, status));
     objections.extend(lost_steps(old, new, stored));
     for kept in new.routes.iter().filter_map(RouteSpec::state_queue) {
         usages.remove(&kept);
@@ -311,6 +314,42 @@ fn lost_sources(old: &Config, new: &Config, status: Option<&RuntimeStatus>) -> B
                 .sources()
                 .filter_map(|source| objection(route, source))
         })
+        .collect()
+}
+
+/// The objections to a retired route and a moving one that would both deliver the backlog of a session.
+fn newly_doubled_backlogs(
+    old: &Config,
+    new: &Config,
+    status: Option<&RuntimeStatus>,
+) -> BTreeSet<Objection> {
+    // Names may change, so a route is known by the queue of its first binding.
+    let queues = |routes: [&RouteSpec; 2]| {
+        let first = routes.into_iter().filter_map(|it| it.bindings.first());
+        first
+            .map(|it| it.queue_key.clone())
+            .collect::<BTreeSet<_>>()
+    };
+    let before: BTreeSet<_> = doubled_backlogs(&old.routes)
+        .map(|(_, routes)| queues(routes))
+        .collect();
+    let is_drained = |id: &Name| {
+        let mut left = old.routes.iter().filter_map(|it| it.moved_from.as_ref());
+        let left = left.find(|it| old.session_id(it) == id);
+        left.is_some_and(|name| status.is_none_or(|it| !it.draining_sources.contains(name)))
+    };
+    let objection = |(source, routes @ [retired, moving]): (&Name, [&RouteSpec; 2])| {
+        let id = new.session_id(source);
+        (!before.contains(&queues(routes)) && !is_drained(id)).then(|| Objection {
+            text: format!(
+                "routes {} and {} would both deliver the backlog of source {source}, so their destination would get it twice: finish the move before you replace the route, or delete the retired route before you move the source",
+                retired.name, moving.name
+            ),
+            id: id.to_string(),
+        })
+    };
+    doubled_backlogs(&new.routes)
+        .filter_map(objection)
         .collect()
 }
 

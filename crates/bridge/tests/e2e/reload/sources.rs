@@ -61,6 +61,31 @@ async fn i33_a_route_moves_with_its_backlog_from_a_session_that_stays_busy() {
 }
 
 #[tokio::test]
+async fn i33_a_route_is_replaced_only_after_its_move_and_a_restart_says_what_comes_twice() {
+    let first = File::with_one_route();
+    let (mut brokers, mut bridge, mut traffic) = Brokers::running(&first).await;
+    brokers.close_gate().await;
+    traffic.send(50).await;
+    let moving = first.edit(MOVE);
+    let replaced = moving.edit(
+        "routes.r.retired: true
+         routes.part.from: { session: new, moved_from: plant, topics: [t/+] }
+         routes.part.bindings.out.session: cloud",
+    );
+    bridge.apply(By::Reload, &moving).await;
+    let words = ["routes r and part would both deliver the backlog of source plant"];
+    bridge.refuses(&replaced, &words).await;
+    bridge.apply(By::Restart, &replaced).await;
+    bridge.until_condition("retiring", "gets it twice").await;
+
+    bridge.apply(By::Restart, &moving).await;
+    brokers.gate.accept().await;
+    until_moved(&bridge).await;
+    bridge.apply(By::Reload, &replaced).await;
+    check(&brokers, &bridge, &mut traffic).await;
+}
+
+#[tokio::test]
 #[ignore = "long suite: a drained session disconnects after ten quiet seconds"]
 async fn i33_a_drained_session_disconnects_and_a_revert_connects_it_again() {
     let first = File::with_one_route();

@@ -187,3 +187,26 @@ async fn another_number_of_connections_needs_a_restart_and_keeps_the_queue() {
         "{plan:?}"
     );
 }
+
+#[tokio::test]
+async fn i33_a_route_is_not_replaced_and_moved_at_once_unless_it_sends_to_another_place() {
+    let successor = "routes:
+  two:
+    from: { session: other, moved_from: plant, topics: ['a/b'] }
+    bindings: { out: { session: cloud } }";
+    let retired = ("  one:\n", "  one:\n    retired: true\n");
+    let edit = [retired, ("routes:", successor)];
+    let refusals = between(&[], &edit).await.refusals;
+    assert!(
+        refusals[0].contains("routes one and two would both deliver"),
+        "{refusals:?}"
+    );
+    assert_eq!(between(&edit, &edit).await.refusals, [""; 0]);
+    for (from, to) in [("a/b", "b/b"), ("cloud", "cloud, add_prefix: x/")] {
+        let other = successor.replace(from, to);
+        assert_eq!(
+            between(&[], &[retired, ("routes:", &other)]).await.refusals,
+            [""; 0]
+        );
+    }
+}

@@ -175,14 +175,17 @@ impl ChangeJudge<'_> {
         findings
     }
 
-    /// Rule 5: a reload is refused if it removes a binding that is not retired, and not if it removes nothing.
+    /// Rule 5: a reload is refused if it removes a binding that is not retired, and not if it removes nothing
+    /// and doubles no backlog.
     fn refusals_are_right(&self) -> impl Iterator<Item = Finding> {
         self.operator.deployments.iter().filter_map(|one| {
             let [old, new] = [one.version - 1, one.version].map(|at| &self.operator.versions[at]);
             let mut bindings = old.layout.active().flat_map(LayoutRoute::active);
             let is_wrong = match one.reload? {
                 ReloadAnswer::Applied => bindings.any(|one| !new.layout.claims(one.queue())),
-                ReloadAnswer::Refused => new.is_declared && !new.is_cleaned_up,
+                ReloadAnswer::Refused => {
+                    new.is_declared && !new.is_cleaned_up && !new.layout.doubles_a_backlog()
+                }
                 ReloadAnswer::Missing => false,
             };
             let seen = format!(
@@ -520,10 +523,19 @@ impl<'a> TopicJudge<'a> {
                         })
                     })
             });
+            // A restart or a forced reload has applied a file whose routes double a backlog.
+            let doubled = world.transfers(number).map(|transfer| {
+                let files = world
+                    .files_for(transfer)
+                    .filter(|it| it.doubles_a_backlog());
+                let queues = files.map(|file| self.queues(file, &transfer.client).len());
+                queues.max().unwrap_or(0).saturating_sub(1)
+            });
+            let changed = changed.count() + doubled.sum::<usize>();
             let replays = 0..world.source.replayed.get(&number).copied().unwrap_or(0);
             let mut excuses = replays
                 .map(|_| Exception::DuplicateRetainedReplay)
-                .chain(changed.map(|_| Exception::DuplicateDuringChange));
+                .chain((0..changed).map(|_| Exception::DuplicateDuringChange));
             for _ in self.arrivals_of(number).skip(1) {
                 match excuses.next() {
                     None => others += 1,

@@ -184,6 +184,18 @@ impl Layout {
                 .any(|route| route.retired || route.moved_from.is_some())
     }
 
+    /// Whether a retired route and a moving one both take the backlog of a session for one receiver.
+    pub fn doubles_a_backlog(&self) -> bool {
+        let doubles = |retired: &LayoutRoute, moving: &LayoutRoute| {
+            (moving.moved_from.as_ref()).is_some_and(|old| retired.reads(&old.client_id))
+                && retired.name != moving.name
+                && retired.shares_a_receiver(moving)
+                && (TOPICS.iter()).any(|it| retired.matches(it) && moving.matches(it))
+        };
+        let mut retired = self.routes.iter().filter(|route| route.retired);
+        retired.any(|retired| self.routes.iter().any(|moving| doubles(retired, moving)))
+    }
+
     /// The route that subscribes to a topic for a receiver.
     pub fn route_for(&self, receiver: &str, topic: &str) -> Option<&LayoutRoute> {
         self.active()

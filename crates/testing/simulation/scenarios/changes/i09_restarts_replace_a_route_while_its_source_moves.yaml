@@ -1,5 +1,3 @@
-# I09: one gets 382 repeats, but changes and faults explain 184
-# I09: two gets 382 repeats, but changes and faults explain 184
 bindings: []
 changes: {"first":[{"filters":["t/a/#","t/b/#"],"receivers":["one","two"],"source":"in2"}],"max_in_flight":1,"overlap":"Each"}
 ephemeral: false
