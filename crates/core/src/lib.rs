@@ -66,7 +66,7 @@ pub use plugin_settings::PluginSettings;
 pub use reason::{Reason, ReasonCode, Refusal};
 pub use receipt::{AckRun, Acknowledge, AcknowledgeMany, Receipt};
 pub use replicas::{PeerPage, PeerQueues, PeerReplica, Replicas};
-pub use retained::{RetainedError, RetainedReplay, RetainedRequest};
+pub use retained::{FetchPurpose, RetainedError, RetainedReplay, RetainedRequest};
 pub use seq_map::SeqMap;
 pub use sink::answers::{Answers, Confirmation, Reply, SendResult};
 pub use sink::{

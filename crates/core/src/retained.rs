@@ -26,6 +26,20 @@ pub struct RetainedRequest {
     /// A filter is left out if the source has begun to send its retained messages to all bindings
     /// at this time of the monotonic clock or later.
     pub unless_sent_since: Option<Duration>,
+    /// Why the retained messages are needed.
+    pub purpose: FetchPurpose,
+}
+
+/// Why a source is asked for its retained messages again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FetchPurpose {
+    /// A destination has lost them. The request is answered when they are stored or delivered.
+    Restore,
+    /// An operator has asked for them.
+    Resync,
+    /// An old backlog may have replaced them at a destination. On two-way topics, the source leaves out
+    /// those that the bridge itself has published there.
+    AfterBacklog,
 }
 
 /// Why a source has not sent all its retained messages.

@@ -135,6 +135,11 @@ pub trait Sink: Send + Sync + fmt::Debug {
         None
     }
 
+    /// Whether the destination gets its retained messages again after it has [lost its state](Self::state_lost).
+    fn restores_retained(&self) -> bool {
+        true
+    }
+
     /// Completes when the link differs from `seen`, and returns the new one.
     fn changed(&self, seen: LinkState) -> BoxFuture<'_, LinkState>;
 

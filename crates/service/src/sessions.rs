@@ -11,9 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use bridge_core::{
-    Clock, FilterTrie, Name, Permit, QueueId, Sink, Source, StateStore, Subscription,
-};
+use bridge_core::{Clock, FilterTrie, Name, Permit, Sink, Source, StateStore, Subscription};
 use bridge_runtime::{EventHub, ReplayPolicy, RouteSpec, Runtime, subscriptions_of};
 use bridge_transport_kit::{
     DesiredSubscriptions, Roles, SessionReader, SessionState, SessionUse, SessionWriter, Side,
@@ -241,6 +239,7 @@ pub(crate) fn wanted(config: &Config, name: &Name) -> DesiredSubscriptions {
         ordered_bindings: (routes.iter().filter(|route| is_ordered_by_source(route)))
             .flat_map(|route| route.keys())
             .collect(),
+        partners: partners(config, name, &routes),
         keeps_others: draining().any(|route| !route.retired),
         retired: draining()
             .flat_map(|route| &route.subscriptions)
@@ -270,6 +269,29 @@ pub(crate) fn wanted(config: &Config, name: &Name) -> DesiredSubscriptions {
             .extend(skipped_by(&fed).map(|by| (asked.filter.clone(), by)));
     }
     desired
+}
+
+/// The [partners](DesiredSubscriptions::partners) of the session `name`, from which `routes` read.
+fn partners(config: &Config, name: &Name, routes: &[&RouteSpec]) -> BTreeSet<String> {
+    let sends_here = |route: &&RouteSpec| route.bindings.iter().any(|it| it.sink == *name);
+    let senders = config.routes.iter().filter(sends_here);
+    let senders: BTreeSet<_> = senders.map(|route| &route.source).collect();
+    let mut partners = BTreeSet::new();
+    for route in routes
+        .iter()
+        .filter(|route| route.subscriptions.iter().any(|it| it.no_local))
+    {
+        // The brokers may differ when `ordered_by` is added, so all retained messages have to cross then.
+        let order = if is_ordered_by_source(route) {
+            " ordered"
+        } else {
+            ""
+        };
+        let bindings = route.bindings.iter();
+        let bindings = bindings.filter(|it| !it.retired && senders.contains(&it.sink));
+        partners.extend(bindings.map(|it| format!("{} {}{order}", it.sink_id(), it.topic)));
+    }
+    partners
 }
 
 fn is_ordered_by_source(route: &RouteSpec) -> bool {
@@ -304,8 +326,7 @@ fn audience(asked: &Subscription, fed: &[&RouteSpec]) -> String {
             let bindings = route.bindings.iter().filter(|binding| !binding.retired);
             bindings.flat_map(move |binding| {
                 let route_id = &binding.queue_key.route;
-                let sink =
-                    QueueId::of(&binding.queue_key).map_or(binding.sink.clone(), |id| id.session);
+                let sink = binding.sink_id();
                 // A new filter of a route may have no subscription of its own.
                 let filters = route.subscriptions.iter().map(|wanted| &wanted.filter);
                 let filters = filters.filter(|filter| filter.overlaps(&asked.filter));
@@ -322,4 +343,31 @@ fn audience(asked: &Subscription, fed: &[&RouteSpec]) -> String {
         return DesiredSubscriptions::NO_AUDIENCE.to_owned();
     }
     bindings.into_iter().collect::<Vec<_>>().join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+    use crate::{References, Registry};
+
+    #[test]
+    fn i08_a_route_that_leads_elsewhere_is_no_partner() {
+        let text = "bridge: { id: b }
+data_dir: data
+sessions:
+  plant: { url: 'mqtt://plant', client_id: b }
+  cloud: { url: 'mqtt://cloud', client_id: b }
+  third: { url: 'mqtt://third', client_id: b }
+routes:
+  both: { direction: both, from: { session: plant, topics: [a/#] }, bindings: { out: { session: cloud } } }
+  copy: { from: { session: cloud, topics: [a/#], no_local: true }, bindings: { out: { session: third } } }
+";
+        let references = References::default();
+        let config =
+            Registry::default().parse_for(text.to_owned().into(), Path::new("b.yaml"), &references);
+        let partners = wanted(&config.unwrap(), &Name::parse("cloud").unwrap()).partners;
+        assert_eq!(Vec::from_iter(partners), ["plant {topic}"]);
+    }
 }

@@ -13,6 +13,8 @@ pub struct DesiredSubscriptions {
     /// For each filter, the receivers of its messages, one line each. If a receiver is new, the
     /// reader subscribes again, so that the broker sends the retained messages once more.
     pub audiences: BTreeMap<String, String>,
+    /// Where the two-way routes send their messages: the id of a destination and a topic template each.
+    pub partners: BTreeSet<String>,
     /// The filters with routes that skip the retained messages that a subscription causes.
     pub skipped: BTreeMap<TopicFilter, SkippedBy>,
     /// The filters whose retained messages are requested with each connection.

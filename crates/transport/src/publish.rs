@@ -213,8 +213,11 @@ impl Sink for MqttWriter {
     }
 
     fn state_lost(&self) -> Option<Duration> {
-        let lost = self.shared.state_loss().lost();
-        lost.filter(|_| self.shared.config.restore_retained)
+        self.shared.state_loss().lost()
+    }
+
+    fn restores_retained(&self) -> bool {
+        self.shared.config.restore_retained
     }
 
     fn changed(&self, seen: LinkState) -> BoxFuture<'_, LinkState> {

@@ -1,16 +1,21 @@
 //! Restores the retained messages of a destination that has lost its state, by asking the source to
 //! send them again. For the design see `docs/src/design-mqtt.md#retained-messages`.
 
+mod record;
+
+use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Clock, LinkState, Name, RetainedError, RetainedRequest, Sink, Source, SourceState, Timestamp,
-    TopicFilter,
+    Clock, DeliveryStore, FetchPurpose, LinkState, Name, RetainedError, RetainedRequest, Sink,
+    Source, SourceState, Timestamp, TopicFilter,
 };
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
+pub(crate) use self::record::RestoreRecord;
+use self::record::RestoreStage;
 use crate::topology::{SharedTopology, Topology};
 use crate::{ConditionType, ReplayPolicy, RetainPolicy, RouteSpec, Symptom};
 
@@ -18,6 +23,8 @@ use crate::{ConditionType, ReplayPolicy, RetainPolicy, RouteSpec, Symptom};
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How often a restore checks whether the source has granted the filters that it had refused.
 const GRANT_POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// How soon a failed read or write of the record is repeated.
+const RECORD_RETRY: Duration = Duration::from_secs(5);
 /// How long a destination that is also a source has to send its own retained messages.
 const OWN_VALUES_TIME: Duration = Duration::from_secs(1);
 /// A restore that waits so long for a backlog is logged.
@@ -36,47 +43,135 @@ pub(crate) struct Restorer {
     pub(crate) sink: Arc<dyn Sink>,
     pub(crate) topology: SharedTopology,
     pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) record: RestoreRecord,
 }
 
 impl Restorer {
-    /// Restores the retained messages after each loss other than `handled`. Never returns.
+    /// Restores the retained messages after each loss other than `handled`, and finishes a restore that
+    /// the record names. Returns only if the destination wants no restores.
     pub(crate) async fn run(self, mut handled: Option<Duration>) {
+        if !self.sink.restores_retained() {
+            return self.give_up().await;
+        }
         let started = self.clock.monotonic();
         let (mut in_a_row, mut latest) = (0_u32, Duration::ZERO);
         // The latest restore has left these out, because the source had not granted them.
         let mut left_out: Vec<TopicFilter> = Vec::new();
+        // The record is read once for each connection.
+        let mut read_for = None;
+        let mut must_write_finished = false;
         loop {
             let link = self.sink.link();
-            if matches!(link, LinkState::Up { limits, .. } if !limits.retain_available) {
-                // This destination does not support retained messages, so there is nothing to
-                // restore.
-                handled = self.sink.state_lost();
+            if !matches!(link, LinkState::Up { limits, .. } if limits.retain_available) {
+                if link.is_up() {
+                    // This destination has no retained messages, so there is nothing to restore.
+                    handled = self.sink.state_lost();
+                }
+                self.sink.changed(link).await;
+                continue;
+            }
+            let (mut is_interrupted, mut is_first) = (false, false);
+            if read_for != Some(link)
+                && !must_write_finished
+                && let Ok(stage) = self.record.read().await
+            {
+                is_interrupted = stage == Some(RestoreStage::Begun);
+                is_first = stage.is_none() && read_for.is_none();
+                (read_for, must_write_finished) = (Some(link), stage.is_none());
             }
             let is_partial = !left_out.is_empty();
             let can_complete = is_partial && self.is_any_granted(&left_out);
-            if (self.sink.state_lost() == handled && !can_complete) || !link.is_up() {
-                if is_partial {
-                    // Both a change of the link and the end of the interval lead to the next check.
-                    let _ = timeout(GRANT_POLL_INTERVAL, self.sink.changed(link)).await;
-                } else {
-                    self.sink.changed(link).await;
+            if self.sink.state_lost() != handled || can_complete || is_interrupted {
+                if self.clock.monotonic().saturating_sub(latest) > MAX_DAMPING * 2 {
+                    in_a_row = 0;
                 }
+                let restore = async {
+                    if let Some(doublings) = in_a_row.checked_sub(UNDAMPED_RESTORES) {
+                        sleep(Duration::from_secs(1 << doublings.min(10)).min(MAX_DAMPING)).await;
+                    }
+                    self.restore(started, is_interrupted).await
+                };
+                // At the first connection, the source fetches for its new bindings, and records that itself.
+                (handled, left_out) = if is_first {
+                    restore.await
+                } else {
+                    self.recorded(restore).await
+                };
+                (in_a_row, latest) = (in_a_row.saturating_add(1), self.clock.monotonic());
+                must_write_finished = true;
                 continue;
             }
-            if self.clock.monotonic().saturating_sub(latest) > MAX_DAMPING * 2 {
-                in_a_row = 0;
+            if must_write_finished && self.flush().await {
+                must_write_finished = self.record.write(RestoreStage::Finished).await.is_err();
             }
-            if let Some(doublings) = in_a_row.checked_sub(UNDAMPED_RESTORES) {
-                sleep(Duration::from_secs(1 << doublings.min(10)).min(MAX_DAMPING)).await;
+            // Both a change of the link and the end of the interval lead to the next check.
+            if is_partial {
+                let _ = timeout(GRANT_POLL_INTERVAL, self.sink.changed(link)).await;
+            } else if must_write_finished || read_for != Some(link) {
+                let _ = timeout(RECORD_RETRY, self.sink.changed(link)).await;
+            } else {
+                self.sink.changed(link).await;
             }
-            (handled, left_out) = self.restore(started).await;
-            (in_a_row, latest) = (in_a_row.saturating_add(1), self.clock.monotonic());
         }
+    }
+
+    /// Ends a restore that began before restores were turned off. Otherwise it would run when they are
+    /// turned on again.
+    async fn give_up(&self) {
+        if matches!(self.record.read().await, Ok(Some(RestoreStage::Begun))) {
+            // After a failure, the next start tries again.
+            let _ = self.record.write(RestoreStage::Finished).await;
+        }
+    }
+
+    /// Records that a restore has begun, and runs it. The restore starts after the first attempt to write,
+    /// even if that attempt fails.
+    async fn recorded<T>(&self, restore: impl Future<Output = T>) -> T {
+        let Err(error) = self.record.write(RestoreStage::Begun).await else {
+            return restore.await;
+        };
+        warn!(
+            event = "retained_restore_not_saved",
+            source = %self.source,
+            destination = %self.destination,
+            %error,
+            "cannot record that the retained messages are being restored; retrying; if the bridge \
+             stops before the restore has ended, run `mqtt-bridge resync ROUTE`"
+        );
+        let retrying = async {
+            sleep(RECORD_RETRY).await;
+            while self.record.write(RestoreStage::Begun).await.is_err() {
+                sleep(RECORD_RETRY).await;
+            }
+            pending().await
+        };
+        tokio::select! {
+            biased;
+            result = restore => result,
+            never = retrying => never,
+        }
+    }
+
+    /// Returns whether the queued messages would now survive a crash.
+    async fn flush(&self) -> bool {
+        let topology = self.topology.current();
+        // All bindings have the same store.
+        let Some(binding) = topology.bindings.values().next() else {
+            return true;
+        };
+        matches!(
+            timeout(RECORD_RETRY, binding.store.flush()).await,
+            Ok(Ok(()))
+        )
     }
 
     /// Fetches the retained messages, as soon as that is possible. Returns the loss that this has
     /// repaired, and the filters that it has left out because the source refuses them.
-    async fn restore(&self, started: Duration) -> (Option<Duration>, Vec<TopicFilter>) {
+    async fn restore(
+        &self,
+        started: Duration,
+        is_interrupted: bool,
+    ) -> (Option<Duration>, Vec<TopicFilter>) {
         loop {
             self.until_source_is_up_to_date().await;
             let lost = self.sink.state_lost();
@@ -85,10 +180,10 @@ impl Restorer {
             };
             // A replay since the loss normally makes the fetch unnecessary. But steps drop an
             // unrequested replay of messages that they have seen, so fetch anyway if there are
-            // steps.
+            // steps. The time of the loss is unknown if another process has noticed it.
             request
                 .unless_sent_since
-                .take_if(|lost| has_steps && *lost > started);
+                .take_if(|lost| is_interrupted || (has_steps && *lost > started));
             let done = (lost, refused_of(&*source, &request.filters));
             match fetch(&*source, request, has_steps).await {
                 Ok(0) | Err(RetainedError::Unsupported | RetainedError::Shared) => return done,
@@ -157,6 +252,7 @@ impl Restorer {
             filters,
             bindings: bindings.into(),
             unless_sent_since: lost,
+            purpose: FetchPurpose::Restore,
         };
         (!request.bindings.is_empty()).then(|| (source.clone(), request, has_steps))
     }
@@ -243,6 +339,7 @@ pub async fn resync(source: &dyn Source, route: &RouteSpec) -> Result<u64, Retai
         filters: filters_of(route).collect(),
         bindings: route.keys().collect(),
         unless_sent_since: None,
+        purpose: FetchPurpose::Resync,
     };
     fetch(source, request, route.has_steps()).await
 }

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{DeliveryStore, Name, RetainedError, RetainedRequest};
+use bridge_core::{DeliveryStore, FetchPurpose, Name, RetainedError, RetainedRequest};
 use tokio::time::sleep;
 use tracing::warn;
 
@@ -124,6 +124,7 @@ async fn fetch_values(topology: &Topology, is_chosen: impl Fn(&RouteSpec, &Bindi
             filters: filters_of(route).collect(),
             bindings: chosen.map(|(key, _)| key).collect(),
             unless_sent_since: None,
+            purpose: FetchPurpose::AfterBacklog,
         };
         let is_needed = !route.retired
             && route.retained_replays != ReplayPolicy::Skip

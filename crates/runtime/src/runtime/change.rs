@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use bridge_core::{BindingKey, Name, Sink, Source, process_task};
+use bridge_core::{BindingKey, MemoryState, Name, Sink, Source, process_task};
 use tokio::sync::Notify;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
@@ -16,7 +16,7 @@ use crate::RouteSpec;
 use crate::delivery::binding::RunningBinding;
 use crate::delivery::lane::LaneConfig;
 use crate::delivery::worker;
-use crate::reconcile::restore::Restorer;
+use crate::reconcile::restore::{RestoreRecord, Restorer};
 use crate::reconcile::retirement;
 use crate::steps::{BindingSteps, RouteState, RouteSteps, StateWriter};
 use crate::topology::Topology;
@@ -216,9 +216,19 @@ impl Runtime {
     fn update_restorers(&mut self, before: &Topology) {
         let topology = self.overview.topology.current();
         let pairs = topology.in_order();
-        let pairs = pairs.map(|(route, spec, _)| (route.source.clone(), spec.sink.clone()));
+        let pairs = pairs.map(|(route, spec, _)| {
+            let source_id = route.source_id.as_ref().unwrap_or(&route.source);
+            (
+                (route.source.clone(), spec.sink.clone()),
+                (source_id, spec.sink_id()),
+            )
+        });
+        let store = match self.handle.recorder() {
+            Some(recorder) => recorder.state_of_all_replicas().clone(),
+            None => Arc::new(MemoryState::default()),
+        };
         let mut running = std::mem::take(&mut self.restorers);
-        for pair in pairs.collect::<BTreeSet<_>>() {
+        for (pair, (source_id, sink_id)) in pairs.collect::<BTreeMap<_, _>>() {
             let Some(sink) = topology.sinks.get(&pair.1) else {
                 continue;
             };
@@ -234,6 +244,7 @@ impl Runtime {
                 sink: sink.clone(),
                 topology: self.overview.topology.clone(),
                 clock: self.overview.clock.clone(),
+                record: RestoreRecord::new(store.clone(), source_id, &sink_id),
             };
             // A new binding gets the retained messages anyway, so an earlier loss needs no restore.
             let work = restorer.run(sink.state_lost().filter(|_| is_kept));

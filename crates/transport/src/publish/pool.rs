@@ -223,6 +223,10 @@ impl Sink for WriterPool {
         self.writers().next()?.state_lost()
     }
 
+    fn restores_retained(&self) -> bool {
+        self.writers().all(Sink::restores_retained)
+    }
+
     fn changed(&self, seen: LinkState) -> BoxFuture<'_, LinkState> {
         Box::pin(async move {
             loop {

@@ -140,13 +140,18 @@ impl DeliveryHandler {
     /// The bindings that get a message of a fetch; `None` if the message is not forwarded.
     fn classify_fetched(&self, message: &Message, identifier: u32) -> Option<RetainedReplay> {
         let shared = &self.shared;
-        let (mut replay, skips_known) = shared.retained.lock().fetched(message, identifier)?;
+        let mut state = shared.retained.lock();
+        let (mut replay, fetch) = state.fetched(message, identifier)?;
+        let skips_known = !fetch.skips_known.matching(&message.topic).is_empty();
+        let takes_own = fetch.takes_own;
+        drop(state);
         if shared.writer.retained_echoes().is_replaced(message) {
             replay.bindings = Some(Arc::default());
             return Some(replay);
         }
+        let is_own = shared.writer.retained_echoes().is_own(message);
         let is_known = shared.writer.retained_echoes().is_known(message);
-        if is_known && skips_known {
+        if (is_own && !takes_own) || (is_known && skips_known) {
             // This fetch skips a message, so a restore still needs a fetch of its own.
             shared.retained.lock().sent_to_all.clear();
             replay.bindings = Some(Arc::default());

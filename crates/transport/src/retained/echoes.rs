@@ -4,11 +4,14 @@
 //! in each new session the broker would return the retained messages that the bridge has published
 //! there, and they could replace newer retained messages at the other broker. A replay is not taken
 //! if it has the retained message that the session last knew at this broker (decision 33).
+//!
+//! After an edit of the routes, new receivers need the known retained messages too. Then the session
+//! leaves out only those that the bridge itself has published (decision 87).
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::time::Duration;
 
-use bridge_core::{FilterTrie, Message};
+use bridge_core::{FilterTrie, Message, Subscription};
 
 use crate::DesiredSubscriptions;
 
@@ -25,9 +28,15 @@ const REPLAYS_END_AFTER: Duration = Duration::from_secs(2);
 #[derive(Debug, Default)]
 pub(crate) struct RetainedEchoes {
     filters: FilterTrie<()>,
+    /// The filters of retired routes. The session may still publish a backlog on their topics.
+    retired: FilterTrie<()>,
+    /// The [partners](DesiredSubscriptions::partners) that have the bridge's own retained messages.
+    partners: BTreeSet<u64>,
     known: HashMap<u64, KnownValue>,
     /// The values at each SUBSCRIBE whose replays have not arrived yet, the oldest first.
     expected: HashMap<u64, Vec<ExpectedValue>>,
+    /// The filters for which [`Self::expect_own`] was called.
+    requested: FilterTrie<()>,
     /// A subscription of this session was [renewed](Self::renewing).
     has_renewed: bool,
     /// The latest payloads that were published since the latest fetch began.
@@ -50,6 +59,19 @@ struct KnownValue {
     unanswered: Option<u64>,
     /// The latest payload that the bridge has published here, or has settled for the other broker.
     crossed: Option<u64>,
+    /// The payload that the bridge has published here, until the broker sends another one.
+    own: Option<u64>,
+}
+
+/// What a session remembers across a restart.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct SavedValues {
+    /// The partners at the time of the save.
+    pub(crate) partners: BTreeSet<u64>,
+    /// The retained messages that the bridge has published at this broker.
+    pub(crate) own: Vec<RetainedDigest>,
+    /// The retained messages of other clients that the bridge has forwarded or queued.
+    pub(crate) forwarded: Vec<RetainedDigest>,
 }
 
 /// The topic and the payload of a retained message.
@@ -70,6 +92,16 @@ struct ExpectedValue {
     payloads: [Option<u64>; 2],
     /// See [`KnownValue::unanswered`]. The replay may then have any payload.
     unanswered: Option<u64>,
+    /// The replay comes only if the topic matches [`RetainedEchoes::requested`].
+    needs_request: bool,
+}
+
+impl KnownValue {
+    /// The broker has sent `payload`. Returns whether it had that one before.
+    fn arrived(&mut self, payload: u64) -> bool {
+        self.own.take_if(|own| *own != payload);
+        self.payload.replace(payload) == Some(payload)
+    }
 }
 
 impl ExpectedValue {
@@ -86,6 +118,17 @@ impl RetainedEchoes {
             .iter()
             .filter(|it| wanted.is_two_way(it));
         self.filters = two_way.map(|asked| (&asked.filter, ())).collect();
+        let partners = wanted.partners.iter().map(|it| digest_of(it.as_bytes()));
+        let partners: BTreeSet<_> = partners.collect();
+        if !partners.is_subset(&self.partners) {
+            // A new partner needs all retained messages, whoever has published them.
+            if !self.partners.is_empty() {
+                self.known.values_mut().for_each(|known| known.own = None);
+            }
+            self.partners = partners;
+        }
+        let retired = wanted.retired.iter().filter(|_| !self.partners.is_empty());
+        self.retired = retired.map(|filter| (filter, ())).collect();
     }
 
     /// A connection begins. A resumed session only brings the replays that the last connection has
@@ -109,9 +152,39 @@ impl RetainedEchoes {
             values.push(ExpectedValue {
                 payloads: [value.payload, value.unanswered],
                 unanswered: value.unanswered,
+                needs_request: false,
             });
         }
         (self.repeated, self.replays_end) = (None, None);
+    }
+
+    /// The SUBSCRIBE for `request` makes the broker send its retained messages, of which the bridge's
+    /// own ones must not go back.
+    pub(crate) fn expect_own(&mut self, request: &[Subscription], now: Duration) {
+        let is_two_way = |it: &Subscription| !self.filters.overlapping(&it.filter).is_empty();
+        if !request.iter().any(is_two_way) {
+            return;
+        }
+        if self.have_replays_ended(now) {
+            self.take_all();
+        }
+        for asked in request {
+            self.requested.insert(&asked.filter, ());
+        }
+        for (topic, value) in &self.known {
+            let Some(own) = value.own else { continue };
+            let values = self.expected.entry(*topic).or_default();
+            if !values.iter().any(|it| it.explains(own)) {
+                values.drain(..values.len().saturating_sub(MAX_EXPECTED - 1));
+                values.reserve_exact(1);
+                values.push(ExpectedValue {
+                    payloads: [Some(own), value.unanswered],
+                    unanswered: None,
+                    needs_request: true,
+                });
+            }
+            self.replays_end = None;
+        }
     }
 
     /// A subscription is renewed in place of a fetch. The session may have published since it has
@@ -154,6 +227,7 @@ impl RetainedEchoes {
     pub(crate) fn take_all(&mut self) {
         self.expected.clear();
         self.arrived.clear();
+        self.requested = FilterTrie::default();
     }
 
     /// The SUBSCRIBE of a fetch is about to be sent.
@@ -173,7 +247,9 @@ impl RetainedEchoes {
 
     /// Records a message that is being published.
     pub(crate) fn published(&mut self, message: &Message) -> Option<RetainedDigest> {
-        let digest @ RetainedDigest(topic, payload) = self.digest(message)?;
+        let digest = self.digest(message);
+        let digest @ RetainedDigest(topic, payload) =
+            digest.or_else(|| digest_within(&self.retired, message))?;
         self.entry(topic)?.unanswered = Some(payload);
         self.published_since.insert(topic, payload);
         Some(digest)
@@ -190,6 +266,7 @@ impl RetainedEchoes {
             if is_accepted {
                 known.payload = Some(payload);
                 known.crossed = Some(payload);
+                known.own = Some(payload);
             }
         }
     }
@@ -198,6 +275,11 @@ impl RetainedEchoes {
     /// message.
     pub(crate) fn is_echo(&mut self, message: &Message, dup: bool, now: Duration) -> bool {
         let Some(RetainedDigest(topic, payload)) = self.digest(message) else {
+            if let Some(RetainedDigest(topic, payload)) = digest_within(&self.retired, message)
+                && let Some(known) = self.known.get_mut(&topic)
+            {
+                known.arrived(payload);
+            }
             return false;
         };
         if self.have_replays_ended(now) {
@@ -210,6 +292,11 @@ impl RetainedEchoes {
             return true;
         }
         self.arrived.remove(&topic);
+        if let Some(values) = self.expected.get_mut(&topic)
+            && self.requested.matching(&message.topic).is_empty()
+        {
+            values.retain(|it| !it.needs_request);
+        }
         if let Some(expected) = self.take_expected(topic, payload) {
             self.replays_end = Some(now + REPLAYS_END_AFTER);
             if let Some(known) = self.known.get_mut(&topic) {
@@ -224,7 +311,7 @@ impl RetainedEchoes {
             }
         }
         if let Some(known) = self.entry(topic) {
-            known.payload = Some(payload);
+            known.arrived(payload);
         }
         false
     }
@@ -232,7 +319,7 @@ impl RetainedEchoes {
     /// The oldest expected value that explains `payload`, or else the oldest one. The replays of the
     /// values before it have not come.
     fn take_expected(&mut self, topic: u64, payload: u64) -> Option<ExpectedValue> {
-        let mut values = self.expected.remove(&topic)?;
+        let mut values = self.expected.remove(&topic).filter(|it| !it.is_empty())?;
         let at = values.iter().position(|value| value.explains(payload));
         let value = values.drain(..=at.unwrap_or_default()).next_back();
         // This replay has shown what the broker had in place of the unanswered message.
@@ -252,6 +339,15 @@ impl RetainedEchoes {
         value
     }
 
+    /// Whether the bridge itself has published a fetched message.
+    pub(crate) fn is_own(&self, message: &Message) -> bool {
+        let Some(RetainedDigest(topic, payload)) = self.digest(message) else {
+            return false;
+        };
+        let known = self.known.get(&topic);
+        known.is_some_and(|known| [known.own, known.unanswered].contains(&Some(payload)))
+    }
+
     /// Records a fetched message. Returns whether it has crossed before, or is about to be
     /// replaced.
     pub(crate) fn is_known(&mut self, message: &Message) -> bool {
@@ -260,7 +356,7 @@ impl RetainedEchoes {
         };
         self.expected.remove(&topic);
         self.entry(topic).is_some_and(|known| {
-            let is_unchanged = known.payload.replace(payload) == Some(payload);
+            let is_unchanged = known.arrived(payload);
             // The message may have expired. If it is published again, it is recorded again.
             known.unanswered.take().is_some() || (is_unchanged && known.crossed == Some(payload))
         })
@@ -273,35 +369,42 @@ impl RetainedEchoes {
         }
     }
 
-    /// The retained messages that this broker has, and that the other broker has too or gets from
-    /// its queue. A message stays in this list while a newer one of its topic is unanswered,
-    /// because its replay would otherwise replace the newer one.
-    pub(crate) fn crossed_values(&self) -> Vec<RetainedDigest> {
-        let cleared = digest_of(&[]);
-        let values = self.known.iter().filter_map(|(topic, known)| {
-            let payload = known.crossed.filter(|payload| *payload != cleared)?;
-            let is_current = known.payload == known.crossed;
-            is_current.then_some(RetainedDigest(*topic, payload))
-        });
-        values.collect()
+    /// What outlasts the process. A message stays in these lists while a newer one of its topic is
+    /// unanswered, because its replay would otherwise replace the newer one.
+    pub(crate) fn to_save(&self) -> SavedValues {
+        let (cleared, mut saved) = (digest_of(&[]), SavedValues::default());
+        saved.partners.clone_from(&self.partners);
+        for (topic, known) in &self.known {
+            let (list, payload) = if known.own.is_some() {
+                (&mut saved.own, known.own)
+            } else {
+                let is_current = known.payload == known.crossed;
+                (&mut saved.forwarded, known.crossed.filter(|_| is_current))
+            };
+            let payload = payload.filter(|payload| *payload != cleared);
+            list.extend(payload.map(|payload| RetainedDigest(*topic, payload)));
+        }
+        saved
     }
 
-    /// Takes the [crossed retained messages](Self::crossed_values) of an earlier process.
-    pub(crate) fn restore(&mut self, values: Vec<RetainedDigest>) {
-        for RetainedDigest(topic, payload) in values {
+    /// Takes what an earlier process has saved. Call [`Self::set_wanted`] afterwards. Unless the routes
+    /// `are_same`, some receivers lack these retained messages.
+    pub(crate) fn restore(&mut self, saved: SavedValues, are_same: bool) {
+        self.partners = saved.partners;
+        let own = saved.own.into_iter().map(|it| (it, true));
+        let forwarded = saved.forwarded.into_iter().filter(|_| are_same);
+        for (RetainedDigest(topic, payload), is_own) in own.chain(forwarded.map(|it| (it, false))) {
             if let Some(known) = self.entry(topic) {
-                known.payload = Some(payload);
-                known.crossed = Some(payload);
+                known.payload = are_same.then_some(payload);
+                known.crossed = known.payload;
+                known.own = is_own.then_some(payload);
             }
         }
     }
 
     /// The digest of a retained message on a two-way topic; `None` for other messages.
     pub(crate) fn digest(&self, message: &Message) -> Option<RetainedDigest> {
-        (message.retain && !self.filters.matching(&message.topic).is_empty()).then(|| {
-            let topic = digest_of(message.topic.as_str().as_bytes());
-            RetainedDigest(topic, digest_of(&message.payload))
-        })
+        digest_within(&self.filters, message)
     }
 
     fn entry(&mut self, topic: u64) -> Option<&mut KnownValue> {
@@ -310,9 +413,17 @@ impl RetainedEchoes {
     }
 }
 
+/// The digest of a retained message that matches one of `filters`.
+fn digest_within(filters: &FilterTrie<()>, message: &Message) -> Option<RetainedDigest> {
+    (message.retain && !filters.matching(&message.topic).is_empty()).then(|| {
+        let topic = digest_of(message.topic.as_str().as_bytes());
+        RetainedDigest(topic, digest_of(&message.payload))
+    })
+}
+
 #[cfg(test)]
 mod tests {
-    use bridge_core::{QoS, Subscription, Topic, TopicFilter};
+    use bridge_core::{QoS, Topic, TopicFilter};
 
     use super::*;
 
@@ -324,17 +435,22 @@ mod tests {
         message
     }
 
-    /// A session that has published `on`, and is connected again.
-    fn reconnected(answer: Option<bool>, session_present: bool) -> RetainedEchoes {
-        let mut echoes = RetainedEchoes::default();
-        echoes.set_wanted(
-            &vec![Subscription {
-                filter: TopicFilter::parse("a/#").unwrap(),
+    fn two_way(filter: &str, partner: &str) -> DesiredSubscriptions {
+        DesiredSubscriptions {
+            partners: [partner.to_owned()].into(),
+            ..vec![Subscription {
+                filter: TopicFilter::parse(filter).unwrap(),
                 qos: QoS::AtLeastOnce,
                 no_local: true,
             }]
-            .into(),
-        );
+            .into()
+        }
+    }
+
+    /// A session that has published `on`, and is connected again.
+    fn reconnected(answer: Option<bool>, session_present: bool) -> RetainedEchoes {
+        let mut echoes = RetainedEchoes::default();
+        echoes.set_wanted(&two_way("a/#", "plant"));
         let digest = echoes.published(&value("on")).unwrap();
         if let Some(is_accepted) = answer {
             echoes.answered(digest, is_accepted);
@@ -421,21 +537,63 @@ mod tests {
 
     #[test]
     fn only_a_value_that_is_accepted_or_settled_outlives_the_process() {
-        assert_eq!(reconnected(None, true).crossed_values(), []);
-        assert_eq!(reconnected(Some(false), true).crossed_values(), []);
+        let saved = |echoes: &RetainedEchoes| (echoes.to_save().own, echoes.to_save().forwarded);
+        assert_eq!(saved(&reconnected(None, true)), (vec![], vec![]));
+        assert_eq!(saved(&reconnected(Some(false), true)), (vec![], vec![]));
         let mut echoes = reconnected(Some(true), true);
         let [on, off] = ["on", "off"].map(|payload| echoes.digest(&value(payload)).unwrap());
-        assert_eq!(echoes.crossed_values(), [on]);
+        assert_eq!(saved(&echoes), (vec![on], vec![]));
         echoes.is_echo(&value("off"), false, NOW);
-        assert_eq!(echoes.crossed_values(), []);
+        assert_eq!(saved(&echoes), (vec![], vec![]));
         echoes.settled(off);
-        assert_eq!(echoes.crossed_values(), [off]);
+        assert_eq!(saved(&echoes), (vec![], vec![off]));
         echoes.published(&value("on"));
         assert_eq!(
-            echoes.crossed_values(),
-            [off],
+            saved(&echoes),
+            (vec![], vec![off]),
             "the broker may still have it"
         );
+    }
+
+    #[test]
+    fn i08_an_own_value_outlasts_an_edit_of_the_filters_but_not_a_new_partner() {
+        for (partner, is_own) in [("plant", true), ("another plant", false)] {
+            let mut echoes = RetainedEchoes::default();
+            echoes.restore(reconnected(Some(true), true).to_save(), false);
+            let wanted = two_way("#", partner);
+            echoes.set_wanted(&wanted);
+            assert_eq!(echoes.is_own(&value("on")), is_own);
+            assert!(!echoes.is_own(&value("off")));
+            echoes.expect_own(&wanted.subscriptions, NOW);
+            echoes.subscribed(NOW);
+            let dropped = ["on", "on"].map(|it| echoes.is_echo(&value(it), false, NOW));
+            assert_eq!(dropped, [is_own, false]);
+        }
+    }
+
+    #[test]
+    fn i07_a_subscribe_for_other_topics_costs_no_live_repeat_of_an_own_value() {
+        let mut echoes = reconnected(Some(true), true);
+        echoes.set_wanted(&two_way("+/#", "plant"));
+        echoes.expect_own(&two_way("b/#", "plant").subscriptions, NOW);
+        assert!(!echoes.is_echo(&value("on"), false, NOW));
+    }
+
+    #[test]
+    fn i08_the_backlog_of_a_retired_route_is_recorded_in_both_directions() {
+        let mut echoes = reconnected(Some(true), true);
+        let retired = DesiredSubscriptions {
+            retired: vec![TopicFilter::parse("a/#").unwrap()],
+            ..DesiredSubscriptions::default()
+        };
+        echoes.set_wanted(&retired);
+        accept(&mut echoes, "off");
+        echoes.set_wanted(&two_way("a/#", "plant"));
+        assert!(echoes.is_own(&value("off")));
+        echoes.set_wanted(&retired);
+        echoes.is_echo(&value("foreign"), false, NOW);
+        echoes.set_wanted(&two_way("a/#", "plant"));
+        assert!(!echoes.is_own(&value("off")));
     }
 
     #[test]

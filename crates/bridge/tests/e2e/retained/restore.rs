@@ -1,9 +1,11 @@
 //! Retained messages return to a destination that has lost them, by themselves and with `resync`.
 
+use std::fs;
+
 use bridge_testkit::{CutMode, Mosquitto, PortLease, Proxy, RawPublish, wait_for};
 
 use super::{PROTOCOLS, mqtt, retain, start_bridge, until_same_values};
-use crate::fixture::{TIMEOUT, assert_says, publish, take_down, values};
+use crate::fixture::{TIMEOUT, assert_says, eventually, publish, take_down, values};
 
 const ALL: &str =
     "all: { from: { session: plant, topics: ['v/#'] }, bindings: { out: { session: cloud } } }";
@@ -49,6 +51,49 @@ async fn values_return_when_the_destination_has_lost_them_and_only_then() {
         publish_live().await;
         bridge.delivers("all", 201).await;
         bridge.delivers("more", 1).await;
+    }
+}
+
+#[tokio::test]
+async fn i08_a_restore_that_has_begun_is_finished_after_a_kill_and_only_once() {
+    for protocol in [PROTOCOLS[0], PROTOCOLS[1]] {
+        let (source, mut cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+        let mut line = Proxy::start(source.port()).await;
+        retain(source.port(), "v", 200, "1").await;
+        let sessions = [
+            mqtt("plant", &line.url(), protocol),
+            mqtt("cloud", &cloud.url(), protocol),
+        ];
+        let mut bridge = start_bridge(&sessions, &[ALL]).await;
+        let file = bridge.installation.data_dir().join("state/restores.json");
+        let is = |stage| fs::read_to_string(&file).is_ok_and(|text| text.contains(stage));
+        bridge.delivers("all", 200).await;
+        eventually("the first start is over", || is("finished")).await;
+
+        take_down(&mut line).await;
+        cloud.restart().await;
+        eventually("the restore waits for the source", || is("begun")).await;
+        bridge.kill().await;
+        line.accept().await;
+        bridge.start_again().await;
+        until_same_values(cloud.port(), source.port()).await;
+        eventually("the restore is over", || is("finished")).await;
+
+        bridge.restart().await;
+        publish(source.port(), [RawPublish::new("v/live", "x")]).await;
+        bridge.delivers("all", 1).await;
+
+        // An operator can still turn a restore off that has begun.
+        take_down(&mut line).await;
+        cloud.restart().await;
+        eventually("the next restore waits", || is("begun")).await;
+        bridge.stop().await;
+        line.accept().await;
+        let url = cloud.url();
+        bridge.replace(&url, &format!("{url}, restore_retained: false"));
+        bridge.start_again().await;
+        eventually("it is given up", || is("finished")).await;
+        assert!(values(cloud.port()).await.is_empty());
     }
 }
 

@@ -5,7 +5,8 @@ use std::time::Duration;
 use bridge_testkit::{BindingLedger, CutMode, Mosquitto, Proxy, RawPublish, TestConfig, wait_for};
 
 use super::{
-    BOTH, CLOUD, FORWARD, PLANT, PREFIXED, TwoWay, expect_each_message_once, numbers, sorted,
+    BOTH, CLOUD, FORWARD, NO_RESTORE, PLANT, PREFIXED, PROTOCOLS, TwoWay, expect_each_message_once,
+    numbers, sorted,
 };
 use crate::fixture::{
     Bridge, BridgeBuilder, TIMEOUT, eventually, publish, stdout_of, subscriber, take_down,
@@ -86,9 +87,9 @@ async fn ordered_brokers_end_equal_after_the_first_start_and_after_an_outage() {
     }
 }
 
-/// The book lists this under "Known failures". When it is corrected, both brokers have `new`.
+/// MQTT cannot prevent this, and the book states it as a limit.
 #[tokio::test]
-async fn known_failure_a_restore_replaces_a_newer_value_of_the_destination() {
+async fn a_restore_replaces_a_value_that_is_published_at_the_destination_meanwhile() {
     let mut env = TwoWay::start("session_mode: ephemeral", BOTH).await;
     env.write(PLANT, "a", "old").await;
     assert_eq!(env.equal_values().await.len(), TOPICS);
@@ -107,25 +108,81 @@ async fn known_failure_a_restore_replaces_a_newer_value_of_the_destination() {
     assert_eq!(at(CLOUD).await, all("a", "old"));
 }
 
-/// The book lists this under "Known failures". When it is corrected, the plant keeps `new`.
-#[tokio::test]
-async fn known_failure_an_old_retained_message_comes_back_after_a_route_was_retired() {
-    let mut env = TwoWay::start("protocol: 5", BOTH).await;
-    env.write(PLANT, "a", "old").await;
-    assert_eq!(env.equal_values().await.len(), TOPICS);
-    env.reload(&BOTH.replace("both,", "both, retired: true,"))
+/// Waits until the way back has had its chance, and expects that neither broker is set back.
+async fn expect_no_old_value(env: &mut TwoWay, case: &str) {
+    let back = ("xyz-back", "back");
+    let before = env
+        .bridge
+        .until_at(back, "it runs", |_| true)
+        .await
+        .delivered;
+    env.publish(CLOUD, [env.message(CLOUD, "line1/marker", "back")])
         .await;
-    env.until_logged("source_drained", 2).await;
-    // The pause stands for the time that the new messages need to reach the cloud.
-    env.run("bindings pause xyz/out").await;
-    env.write(PLANT, "a", "new").await;
-    env.set_routes(BOTH);
-    env.bridge.sighup();
-    wait_for("the plant has the old messages", TIMEOUT, async || {
-        let retained = values_below(env.source.port(), env.prefixes[PLANT]).await;
-        (retained == all("a", "old")).then_some(())
-    })
-    .await;
+    let has_passed = |it: &BindingLedger| it.delivered > before && it.is_drained();
+    env.bridge.until_at(back, "it has passed", has_passed).await;
+    env.run("bindings resume xyz/out").await;
+    assert_eq!(env.equal_values().await, all("a", "new"), "{case}");
+}
+
+#[tokio::test]
+async fn i08_no_old_retained_message_comes_back_after_a_route_was_retired() {
+    for (protocol, restarts) in PROTOCOLS
+        .into_iter()
+        .flat_map(|it| [(it, false), (it, true)])
+    {
+        let mut env = TwoWay::start(&format!("{protocol}{NO_RESTORE}"), BOTH).await;
+        // The pause keeps a backlog for the retired route.
+        env.run("bindings pause xyz/out").await;
+        env.write(PLANT, "a", "old").await;
+        env.until_queued(("xyz", "out"), TOPICS as u64).await;
+        env.reload(&BOTH.replace("both,", "both, retired: true,"))
+            .await;
+        env.run("bindings resume xyz/out").await;
+        env.bridge.delivers("xyz", TOPICS as u64).await;
+        env.until_logged("source_drained", 2).await;
+        // Now it stands for the time that the new messages need to reach the cloud.
+        env.run("bindings pause xyz/out").await;
+        env.write(PLANT, "a", "new").await;
+        env.set_routes(BOTH);
+        if restarts {
+            env.bridge.restart().await;
+        } else {
+            env.run("reload").await;
+        }
+        // On MQTT 3.1.1, a subscription that is replaced can bring its retained messages twice.
+        let has_new = |it: &BindingLedger| it.queued >= TOPICS as u64;
+        env.bridge.until_at(("xyz", "out"), "queued", has_new).await;
+        env.bridge.ready().await;
+        expect_no_old_value(&mut env, &format!("{protocol}, restart: {restarts}")).await;
+    }
+}
+
+#[tokio::test]
+async fn i08_a_wider_filter_does_not_set_the_broker_of_the_writer_back() {
+    for (protocol, restarts) in PROTOCOLS
+        .into_iter()
+        .flat_map(|it| [(it, false), (it, true)])
+    {
+        let narrow = BOTH.replace("xyz/#", "xyz/+, xyz/line1/marker");
+        let mut env = TwoWay::start(&format!("{protocol}{NO_RESTORE}"), &narrow).await;
+        env.write(PLANT, "a", "old").await;
+        assert_eq!(env.equal_values().await.len(), TOPICS);
+        // The pause stands for the time that the new messages need to reach the cloud.
+        env.run("bindings pause xyz/out").await;
+        if restarts {
+            env.bridge.stop().await;
+        }
+        env.write(PLANT, "a", "new").await;
+        env.set_routes(BOTH);
+        if restarts {
+            env.bridge.start_again().await;
+        } else {
+            env.run("reload").await;
+        }
+        env.until_logged("leftover_subscription_ended", 4).await;
+        env.bridge.ready().await;
+        expect_no_old_value(&mut env, &format!("{protocol}, restart: {restarts}")).await;
+    }
 }
 
 /// The fetch at the empty hub ends after the bridge has begun to publish there.

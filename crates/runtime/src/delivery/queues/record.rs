@@ -157,6 +157,11 @@ impl QueueRecorder {
         &self.state
     }
 
+    /// The store that the replica which takes over can read: that of the lease, if they share no queues.
+    pub(crate) fn state_of_all_replicas(&self) -> &Arc<dyn StateStore> {
+        self.pair.as_ref().map_or(&self.state, |pair| &pair.state)
+    }
+
     /// The record as it was last read.
     pub fn record(&self) -> QueueRecord {
         self.known.borrow().clone()

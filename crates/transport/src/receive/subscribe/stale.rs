@@ -493,7 +493,9 @@ impl<'a> StaleSubscriptions<'a> {
                 line.limiter.request_turn().await;
                 // Mosquitto 2.0.11 would send retained messages for a shared subscription too.
                 if shared.config.protocol == Protocol::V311 {
-                    shared.writer.retained_echoes().expect_twice();
+                    let mut echoes = shared.writer.retained_echoes();
+                    echoes.expect_own(std::slice::from_ref(asked), shared.clock.monotonic());
+                    echoes.expect_twice();
                 }
                 // If the connection ends now, the planner must not blame the filters of `request`.
                 shared.planner(|planner| planner.sent(&replacement, shared.clock.monotonic()));

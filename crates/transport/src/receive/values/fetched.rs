@@ -27,6 +27,8 @@ pub(in crate::receive) struct Fetch {
     pub(in crate::receive) receivers: Receivers,
     /// The topics on which a retained message that has crossed a two-way route before is left out.
     pub(in crate::receive) skips_known: FilterTrie<()>,
+    /// On two-way topics too, the fetch takes the retained messages that the bridge itself has published.
+    pub(in crate::receive) takes_own: bool,
     /// Messages may have waited at the broker when it sent the retained messages.
     pub(in crate::receive) passed_backlog: bool,
     /// How many retained messages have arrived.
@@ -113,6 +115,7 @@ impl Fetch {
         (!to_verify.is_empty()).then(|| Self {
             to_verify: Some(to_verify),
             skips_known: self.skips_known.clone(),
+            takes_own: self.takes_own,
             ..Self::new(found.collect(), self.receivers.clone())
         })
     }

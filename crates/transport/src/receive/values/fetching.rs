@@ -13,8 +13,8 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bridge_core::{
-    Acknowledge, FilterTrie, QoS, RetainedError, RetainedRequest, SourceState, Subscription,
-    TopicFilter,
+    Acknowledge, FetchPurpose, FilterTrie, QoS, RetainedError, RetainedRequest, SourceState,
+    Subscription, TopicFilter,
 };
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{sleep, timeout};
@@ -85,8 +85,8 @@ pub(in crate::receive) async fn next_job(shared: &ReaderShared) -> FetchJob {
     loop {
         let unchecked = {
             let mut state = shared.retained.lock();
-            if let Some((request, done)) = state.requests.pop_front() {
-                return FetchJob::Requested(request, done);
+            if let Some((request, reply)) = state.requests.pop_front() {
+                return FetchJob::Requested(request, reply);
             }
             let mut all = state.fetches.iter();
             all.find_map(|(identifier, fetch)| fetch.needs_check().then_some(*identifier))
@@ -116,6 +116,8 @@ pub(in crate::receive) async fn request(
         return Err(RetainedError::Shared);
     }
     let (done, result) = oneshot::channel();
+    let (unsettled, mut left) = mpsc::channel(1);
+    let awaits_settlement = request.purpose == FetchPurpose::Restore;
     {
         // A lost connection first sets the state to `Down`, and then answers the pending requests.
         // So checking the state under this lock leaves no request unanswered.
@@ -123,11 +125,17 @@ pub(in crate::receive) async fn request(
         if shared.state.get() == SourceState::Down {
             return Err(RetainedError::Disconnected);
         }
-        state.requests.push_back((request, done));
+        state
+            .requests
+            .push_back((request, FetchReply { done, unsettled }));
     }
     shared.retained.due.notify_one();
-    let result = shared.closed.run_until_cancelled(result).await;
-    let result = result.and_then(Result::ok);
+    let settled = async {
+        let result = result.await.ok()?;
+        let is_left = result.is_ok() && awaits_settlement && left.recv().await.is_some();
+        (!is_left).then_some(result)
+    };
+    let result = shared.closed.run_until_cancelled(settled).await.flatten();
     result.unwrap_or(Err(RetainedError::Interrupted))
 }
 
@@ -155,7 +163,7 @@ impl FetchRunner<'_, '_> {
     pub(in crate::receive) async fn run(&mut self, job: FetchJob) -> Result<(), SubscribeError> {
         let retained = &self.shared.retained;
         match job {
-            FetchJob::Requested(request, done) => self.answer(request, done).await,
+            FetchJob::Requested(request, reply) => self.answer(request, reply).await,
             FetchJob::Check(identifier) => {
                 let repeat = |fetch: &Fetch| fetch.repetition(self.granted);
                 let repetition = retained.lock().fetches.get(&identifier).and_then(repeat);
@@ -171,14 +179,14 @@ impl FetchRunner<'_, '_> {
     async fn answer(
         &mut self,
         request: RetainedRequest,
-        done: FetchReply,
+        reply: FetchReply,
     ) -> Result<(), SubscribeError> {
         let (shared, retained) = (self.shared, &self.shared.retained);
         let wanted: FilterTrie<()> = request.filters.iter().map(|it| (it, ())).collect();
         if self.awaits_answer(&wanted) {
             // Some filters have no SUBACK yet. Fail, or the caller would take a partial result for
             // a complete one. The send fails only if the caller has stopped waiting.
-            let _ = done.send(Err(RetainedError::Disconnected));
+            let _ = reply.done.send(Err(RetainedError::Disconnected));
             return Ok(());
         }
         let mut asked = self.granted.to_vec();
@@ -191,13 +199,17 @@ impl FetchRunner<'_, '_> {
         }
         let filters: BTreeSet<_> = asked.iter().map(|it| it.filter.clone()).collect();
         let dropped = shared.counters.dropped_qos0.get();
-        let mut result = Ok(0);
+        let (mut result, FetchReply { done, unsettled }) = (Ok(0), reply);
         if !asked.is_empty() {
             // The limit of the broker may have been raised.
             let stalls = retained.lock().stalls.min(MAX_FAILURES - 1);
             retained.lock().stalls = stalls;
+            let mut fetch = Fetch::new(asked, Some(request.bindings));
+            fetch.takes_own = request.purpose != FetchPurpose::AfterBacklog;
             shared.writer.retained_echoes().take_all();
-            result = self.values(Fetch::new(asked, Some(request.bindings))).await;
+            retained.lock().unsettled = Some(unsettled);
+            result = self.values(fetch).await;
+            retained.lock().unsettled = None;
         }
         let is_unrecognised = retained
             .lock()
@@ -239,7 +251,7 @@ impl FetchRunner<'_, '_> {
     /// have arrived.
     async fn values(&mut self, fetch: Fetch) -> Result<u64, SubscribeError> {
         let (shared, retained) = (self.shared, &self.shared.retained);
-        let is_requested = fetch.receivers.is_some();
+        let (is_requested, takes_own) = (fetch.receivers.is_some(), fetch.takes_own);
         let skips_known = |it: &Subscription| !fetch.skips_known.overlapping(&it.filter).is_empty();
         let plan = if fetch.subscriptions.iter().all(skips_known) {
             ReplayPlan::Renewal
@@ -271,6 +283,10 @@ impl FetchRunner<'_, '_> {
         let arrived = || retained.lock().tracker.arrived();
         let (before, asked): (_, Vec<_>) = (arrived(), again.values().cloned().collect());
         for request in asked.chunks(MAX_FILTERS_PER_REQUEST) {
+            if is_requested && !takes_own {
+                let now = shared.clock.monotonic();
+                shared.writer.retained_echoes().expect_own(request, now);
+            }
             subscribe_each(shared, request, &plan).await?;
         }
         if !is_denied {

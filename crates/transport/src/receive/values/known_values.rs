@@ -5,8 +5,11 @@
 //! latest changes.
 //!
 //! ```text
-//!   magic, digest of the configuration, { digest of a topic, digest of its payload }, CRC-32C
+//!   magic, digest of the brokers, digest of the routes, partners, own values, forwarded values, CRC-32C
 //! ```
+//!
+//! Each of the three lists begins with its length, and a value is the digests of its topic and its payload.
+//! All of these numbers have 8 bytes. Version 0.2.0 has written only the digest of the routes, and values.
 
 use std::fs::{self};
 use std::io::{self};
@@ -19,29 +22,44 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
+use crate::DesiredSubscriptions;
 use crate::publish::WriterShared;
 use crate::receive::ReaderShared;
-use crate::retained::echoes::{RetainedDigest, digest_of};
+use crate::retained::echoes::{RetainedDigest, SavedValues, digest_of};
 
-const MAGIC: &[u8] = b"bridge-values-1\0";
+const MAGIC: &[u8] = b"bridge-values-2\0";
+const MAGIC_OF_0_2: &[u8] = b"bridge-values-1\0";
 
 /// How often the retained messages are compared with the file.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause after a write, for each 10,000 topics or part of them. It spares flash memory.
 const WRITE_PAUSE: Duration = Duration::from_secs(10);
 
+/// The contents of the file.
+#[derive(Debug, PartialEq, Eq)]
+struct ValuesFile {
+    /// `None` in a file of version 0.2.0.
+    brokers: Option<u64>,
+    routes: u64,
+    values: SavedValues,
+}
+
 /// Gives the session the retained messages that it has saved.
 pub(in crate::receive) async fn load(shared: &ReaderShared, path: PathBuf) {
     let read = path.clone();
     let reading = tokio::task::spawn_blocking(move || read_file(&read));
-    let valid = configuration(shared);
     match reading.await.map_err(io::Error::other).flatten() {
-        Ok(Some((saved_for, values))) if valid == Some(saved_for) => {
-            let wanted = shared.wanted.borrow().clone();
+        Ok(Some(file))
+            if file.routes == routes(shared) || file.brokers == Some(brokers(shared)) =>
+        {
+            let (are_same, wanted) = (
+                file.routes == routes(shared),
+                shared.wanted.borrow().clone(),
+            );
             let mut echoes = shared.writer.retained_echoes();
+            echoes.restore(file.values, are_same);
             // Messages that wait at the broker arrive before the reader subscribes.
             echoes.set_wanted(&wanted);
-            echoes.restore(values);
         }
         Ok(_) => {}
         Err(error) => log_failure(&path, &error),
@@ -60,19 +78,18 @@ pub(in crate::receive) async fn keep_saved(
             sleep(pause).await;
             // If there is no file, nothing has to be saved until the session has a two-way route.
             if saved == Some(None) {
-                shared
-                    .until_wanted(|it| it.subscriptions.iter().any(|one| it.is_two_way(one)))
-                    .await;
+                shared.until_wanted(needs_file).await;
             }
         };
         let is_last = ended.run_until_cancelled(due).await.is_none();
-        let values = shared.writer.retained_echoes().crossed_values();
-        let configuration = configuration(shared).filter(|_| !values.is_empty());
-        let content = configuration.map(|configuration| encode(configuration, &values));
+        let values = shared.writer.retained_echoes().to_save();
+        let count = values.own.len() + values.forwarded.len();
+        let content = (count > 0 && needs_file(&shared.wanted.borrow()))
+            .then(|| encode(brokers(shared), routes(shared), &values));
         let digest = Some(content.as_deref().map(digest_of));
         pause = CHECK_INTERVAL;
         if digest != saved {
-            let parts = u32::try_from(values.len().div_ceil(10_000)).unwrap_or(1);
+            let parts = u32::try_from(count.div_ceil(10_000)).unwrap_or(1);
             pause += WRITE_PAUSE * parts.max(fails.into());
             let written = path.clone();
             let writing = tokio::task::spawn_blocking(move || write_file(&written, content));
@@ -89,9 +106,18 @@ pub(in crate::receive) async fn keep_saved(
     }
 }
 
-/// A digest of the broker, and of the receivers of the two-way topics: other receivers have not got
-/// the retained messages. `None` if the session has no two-way route.
-fn configuration(shared: &ReaderShared) -> Option<u64> {
+/// Whether the session has a two-way route, or a retired route that may have been one.
+fn needs_file(wanted: &DesiredSubscriptions) -> bool {
+    !wanted.retired.is_empty() || wanted.subscriptions.iter().any(|it| wanted.is_two_way(it))
+}
+
+fn brokers(shared: &ReaderShared) -> u64 {
+    digest_of(shared.config.brokers.to_string().as_bytes())
+}
+
+/// A digest of the brokers, and of the receivers of the two-way topics: other receivers have not got
+/// the retained messages.
+fn routes(shared: &ReaderShared) -> u64 {
     let wanted = shared.wanted.borrow();
     let two_way = wanted
         .subscriptions
@@ -103,7 +129,7 @@ fn configuration(shared: &ReaderShared) -> Option<u64> {
         .collect();
     let brokers = &shared.config.brokers;
     let text = format!("{brokers}\0\0{}", receivers.join("\0"));
-    (!receivers.is_empty()).then(|| digest_of(text.as_bytes()))
+    digest_of(text.as_bytes())
 }
 
 fn log_failure(path: &Path, error: &io::Error) {
@@ -116,7 +142,7 @@ fn log_failure(path: &Path, error: &io::Error) {
     );
 }
 
-fn read_file(path: &Path) -> io::Result<Option<(u64, Vec<RetainedDigest>)>> {
+fn read_file(path: &Path) -> io::Result<Option<ValuesFile>> {
     let bytes = match fs::read(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         bytes => bytes?,
@@ -142,28 +168,58 @@ fn replace_file(path: &Path, bytes: &[u8]) -> io::Result<()> {
     bridge_files::replace(path, bytes)
 }
 
-fn encode(configuration: u64, values: &[RetainedDigest]) -> Vec<u8> {
-    let mut bytes = MAGIC.to_vec();
-    bytes.extend(configuration.to_le_bytes());
-    for RetainedDigest(topic, payload) in values {
-        bytes.extend(topic.to_le_bytes());
-        bytes.extend(payload.to_le_bytes());
+fn encode(brokers: u64, routes: u64, values: &SavedValues) -> Vec<u8> {
+    let mut numbers = vec![brokers, routes, values.partners.len() as u64];
+    numbers.extend(&values.partners);
+    for list in [&values.own, &values.forwarded] {
+        numbers.push(list.len() as u64);
+        numbers.extend(list.iter().flat_map(|it| [it.0, it.1]));
     }
+    let mut bytes = MAGIC.to_vec();
+    bytes.extend(numbers.into_iter().flat_map(u64::to_le_bytes));
     bytes.extend(crc32c::crc32c(&bytes).to_le_bytes());
     bytes
 }
 
-fn decode(bytes: &[u8]) -> Option<(u64, Vec<RetainedDigest>)> {
+fn decode(bytes: &[u8]) -> Option<ValuesFile> {
     let (content, checksum) = bytes.split_last_chunk()?;
     if crc32c::crc32c(content) != u32::from_le_bytes(*checksum) {
         return None;
     }
-    let (configuration, digests) = content.strip_prefix(MAGIC)?.split_first_chunk()?;
-    let (pairs, _) = digests.as_chunks().0.as_chunks();
-    let values = pairs.iter().map(|&[topic, payload]| {
-        RetainedDigest(u64::from_le_bytes(topic), u64::from_le_bytes(payload))
-    });
-    Some((u64::from_le_bytes(*configuration), values.collect()))
+    let (magic, numbers) = content.split_at_checked(MAGIC.len())?;
+    let numbers = &mut numbers
+        .as_chunks()
+        .0
+        .iter()
+        .copied()
+        .map(u64::from_le_bytes);
+    let pair = |numbers: &mut dyn Iterator<Item = u64>| {
+        Some(RetainedDigest(numbers.next()?, numbers.next()?))
+    };
+    let (mut values, mut brokers) = (SavedValues::default(), None);
+    let routes;
+    if magic == MAGIC_OF_0_2 {
+        routes = numbers.next()?;
+        // Version 0.2.0 did not record the publisher, so all its messages count as the bridge's own.
+        values.own.extend(std::iter::from_fn(|| pair(numbers)));
+    } else if magic == MAGIC {
+        (brokers, routes) = (Some(numbers.next()?), numbers.next()?);
+        for _ in 0..numbers.next()? {
+            values.partners.insert(numbers.next()?);
+        }
+        for list in [&mut values.own, &mut values.forwarded] {
+            for _ in 0..numbers.next()? {
+                list.push(pair(numbers)?);
+            }
+        }
+    } else {
+        return None;
+    }
+    Some(ValuesFile {
+        brokers,
+        routes,
+        values,
+    })
 }
 
 /// The right to acknowledge a retained message of a two-way route. The message counts as forwarded
@@ -190,21 +246,40 @@ impl Acknowledge for ValueAckHandle {
 mod tests {
     use super::*;
 
-    const VALUES: [RetainedDigest; 2] = [RetainedDigest(1, 2), RetainedDigest(3, u64::MAX)];
+    fn values() -> SavedValues {
+        SavedValues {
+            partners: [9].into(),
+            own: vec![RetainedDigest(1, 2)],
+            forwarded: vec![RetainedDigest(3, u64::MAX)],
+        }
+    }
+
+    #[test]
+    fn the_values_of_version_0_2_count_as_own_ones() {
+        let mut bytes = MAGIC_OF_0_2.to_vec();
+        bytes.extend([7_u64, 1, 2].into_iter().flat_map(u64::to_le_bytes));
+        bytes.extend(crc32c::crc32c(&bytes).to_le_bytes());
+        let file = decode(&bytes).unwrap();
+        assert_eq!((file.routes, file.values.own), (7, values().own));
+    }
 
     #[test]
     fn a_session_without_values_has_no_file() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("plant.values");
-        write_file(&path, Some(encode(7, &VALUES))).unwrap();
-        assert_eq!(read_file(&path).unwrap(), Some((7, VALUES.to_vec())));
+        write_file(&path, Some(encode(5, 7, &values()))).unwrap();
+        let file = read_file(&path).unwrap().unwrap();
+        assert_eq!(
+            (file.brokers, file.routes, file.values),
+            (Some(5), 7, values())
+        );
         write_file(&path, None).unwrap();
         assert_eq!(read_file(&path).unwrap(), None);
     }
 
     #[test]
     fn i25_a_file_that_is_cut_or_changed_is_none_and_no_panic() {
-        let bytes = encode(7, &VALUES);
+        let bytes = encode(5, 7, &values());
         for at in 0..bytes.len() {
             assert_eq!(decode(&bytes[..at]), None, "cut at {at}");
             let mut changed = bytes.clone();

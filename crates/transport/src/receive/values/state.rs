@@ -34,7 +34,14 @@ pub(super) const DELAYS_AFTER_CLOSES: [Duration; 3] = [
 /// After this time, a fetch that counts as denied gets one more attempt.
 const DENIED_FOR: Duration = Duration::from_secs(600);
 
-pub(super) type FetchReply = oneshot::Sender<Result<u64, RetainedError>>;
+/// Where the result of a requested fetch goes.
+#[derive(Debug)]
+pub(in crate::receive) struct FetchReply {
+    /// Gets the number of retained messages when they have arrived.
+    pub(super) done: oneshot::Sender<Result<u64, RetainedError>>,
+    /// See [`FetcherState::unsettled`].
+    pub(super) unsettled: mpsc::Sender<()>,
+}
 
 /// What a SUBSCRIBE asks about retained messages.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -130,6 +137,10 @@ impl ReplayPlan {
                 (RetainHandling::Always, &None)
             }
         };
+        if receivers.is_none() {
+            let now = shared.clock.monotonic();
+            shared.writer.retained_echoes().expect_own(request, now);
+        }
         let is_for_all = receivers.is_none() && !shared.writer.retained_echoes().expects_echoes();
         let (mut state, now) = (shared.retained.lock(), shared.clock.monotonic());
         state.skips_own_values = *self == Self::Renewal;
@@ -190,9 +201,10 @@ impl RetainedFetcher {
         state
             .fetches
             .retain(|_, fetch| fetch.ended.is_some() && fetch.needs_check());
-        for (_, done) in state.requests.drain(..) {
+        state.unsettled = None;
+        for (_, reply) in state.requests.drain(..) {
             // The caller may have stopped waiting.
-            let _ = done.send(Err(RetainedError::Disconnected));
+            let _ = reply.done.send(Err(RetainedError::Disconnected));
         }
     }
 }
@@ -212,19 +224,17 @@ impl FetcherState {
     }
 
     /// Records a message that has only identifiers of fetches. If it is a retained message to
-    /// forward, this returns who gets it, and whether a known retained message of a two-way route
-    /// is left out.
+    /// forward, this returns who gets it, and its fetch.
     pub(in crate::receive) fn fetched(
         &mut self,
         message: &Message,
         identifier: u32,
-    ) -> Option<(RetainedReplay, bool)> {
+    ) -> Option<(RetainedReplay, &Fetch)> {
         let fetch = self
             .fetches
             .get_mut(&identifier)
             .filter(|_| message.retain)?;
-        let skips_known = !fetch.skips_known.matching(&message.topic).is_empty();
-        Some((fetch.value(message)?, skips_known))
+        Some((fetch.value(message)?, fetch))
     }
 
     /// Whether the inbox had no room for a fetch, and not for the first time. A reconnect would only
