@@ -5,10 +5,11 @@ mod endpoint;
 mod limits;
 mod network;
 mod preset;
+mod values_file;
 mod window;
 
 use std::num::NonZeroU16;
-use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::quantity::show_duration;
@@ -24,6 +25,7 @@ pub use endpoint::{BrokerAddress, Brokers, Endpoint, WebSocket};
 pub use limits::SessionLimits;
 pub use network::{Dialer, Duplex, Network};
 pub use preset::Preset;
+pub use values_file::ValuesFile;
 pub use window::DeclaredWindow;
 
 /// The settings of one session: its client id and its broker.
@@ -90,7 +92,7 @@ pub struct SessionConfig {
     /// The limits that the broker does not announce.
     pub limits: SessionLimits,
     /// The file in which a session with two-way routes saves the retained messages that have crossed.
-    pub values_file: Option<PathBuf>,
+    pub values_file: Option<Arc<dyn ValuesFile>>,
     /// The topic on which the session publishes whether it is connected, if any.
     pub status: Option<StatusTopic>,
     /// Whether `client_id` belongs to another member of a group. The session then ends with its first

@@ -21,7 +21,6 @@ pub(crate) mod values;
 
 use std::collections::VecDeque;
 use std::future::pending;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -209,8 +208,6 @@ impl MqttReader {
         if !config.is_substitute {
             log_protocol(&config, &config.client_id, "reader");
         }
-        // Other replicas use an exclusive session too, so a file of this one would be outdated.
-        let values_file = config.values_file.clone().filter(|_| permit.is_none());
         let writer_permit = Arc::new(WriterPermit::default());
         let lifecycle = SessionLifecycle::new(
             Arc::clone(&config),
@@ -272,14 +269,7 @@ impl MqttReader {
         });
         let clock = Arc::clone(&shared.clock);
         let task = SessionTask::spawn(shared.config.name.clone(), role, clock, |cancel| {
-            run(
-                Arc::clone(&shared),
-                session,
-                state,
-                values_file,
-                is_exclusive,
-                cancel,
-            )
+            run(Arc::clone(&shared), session, state, is_exclusive, cancel)
         });
         Self {
             shared,
@@ -549,7 +539,6 @@ async fn run(
     shared: Arc<ReaderShared>,
     session: MqttSession,
     state: SessionState,
-    values_file: Option<PathBuf>,
     is_exclusive: bool,
     cancel: CancellationToken,
 ) {
@@ -563,8 +552,14 @@ async fn run(
         let inherits = shared.session_expiry().is_none() && !known_filters.is_empty();
         shared.inherits.store(inherits, Ordering::Relaxed);
     }
-    if let Some(path) = values_file.clone() {
-        known_values::load(&shared, path).await;
+    // Other replicas use an exclusive session too, so a file of this one would be outdated.
+    let values_file = shared
+        .config
+        .values_file
+        .as_deref()
+        .filter(|_| !is_exclusive);
+    if let Some(file) = values_file {
+        known_values::load(&shared, file).await;
     }
     let side = ReaderRole {
         shared: Arc::clone(&shared),
@@ -595,8 +590,8 @@ async fn run(
         ended.cancel();
     };
     let saving = async {
-        if let Some(path) = values_file {
-            known_values::keep_saved(&shared, path, &ended).await;
+        if let Some(file) = values_file {
+            known_values::keep_saved(&shared, file, &ended).await;
         }
     };
     tokio::join!(

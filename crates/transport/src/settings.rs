@@ -8,6 +8,7 @@ mod url;
 mod usage;
 
 use std::num::NonZeroU16;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_config::types::{duration, size};
@@ -319,7 +320,7 @@ fn read_session(
         restore_retained: fields.restore_retained,
         preset: fields.preset,
         limits: fields.limits,
-        values_file: Some(bridge.data_dir.join("sessions").join(values_file)),
+        values_file: Some(Arc::new(bridge.data_dir.join("sessions").join(values_file))),
         status,
         is_substitute: false,
     };

@@ -11,9 +11,8 @@
 //! Each of the three lists begins with its length, and a value is the digests of its topic and its payload.
 //! All of these numbers have 8 bytes. Version 0.2.0 has written only the digest of the routes, and values.
 
-use std::fs::{self};
-use std::io::{self};
-use std::path::{Path, PathBuf};
+use std::io;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,10 +21,10 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
-use crate::DesiredSubscriptions;
 use crate::publish::WriterShared;
 use crate::receive::ReaderShared;
 use crate::retained::echoes::{RetainedDigest, SavedValues, digest_of};
+use crate::{DesiredSubscriptions, ValuesFile};
 
 const MAGIC: &[u8] = b"bridge-values-2\0";
 const MAGIC_OF_0_2: &[u8] = b"bridge-values-1\0";
@@ -37,7 +36,7 @@ const WRITE_PAUSE: Duration = Duration::from_secs(10);
 
 /// The contents of the file.
 #[derive(Debug, PartialEq, Eq)]
-struct ValuesFile {
+struct FileContent {
     /// `None` in a file of version 0.2.0.
     brokers: Option<u64>,
     routes: u64,
@@ -45,10 +44,8 @@ struct ValuesFile {
 }
 
 /// Gives the session the retained messages that it has saved.
-pub(in crate::receive) async fn load(shared: &ReaderShared, path: PathBuf) {
-    let read = path.clone();
-    let reading = tokio::task::spawn_blocking(move || read_file(&read));
-    match reading.await.map_err(io::Error::other).flatten() {
+pub(in crate::receive) async fn load(shared: &ReaderShared, from: &dyn ValuesFile) {
+    match read(from).await {
         Ok(Some(file))
             if file.routes == routes(shared) || file.brokers == Some(brokers(shared)) =>
         {
@@ -62,14 +59,14 @@ pub(in crate::receive) async fn load(shared: &ReaderShared, path: PathBuf) {
             echoes.set_wanted(&wanted);
         }
         Ok(_) => {}
-        Err(error) => log_failure(&path, &error),
+        Err(error) => log_failure(from.path(), &error),
     }
 }
 
 /// Keeps the file up to date, and a last time when the session has `ended`.
 pub(in crate::receive) async fn keep_saved(
     shared: &ReaderShared,
-    path: PathBuf,
+    file: &dyn ValuesFile,
     ended: &CancellationToken,
 ) {
     let (mut saved, mut pause, mut fails) = (None, CHECK_INTERVAL, false);
@@ -91,11 +88,9 @@ pub(in crate::receive) async fn keep_saved(
         if digest != saved {
             let parts = u32::try_from(count.div_ceil(10_000)).unwrap_or(1);
             pause += WRITE_PAUSE * parts.max(fails.into());
-            let written = path.clone();
-            let writing = tokio::task::spawn_blocking(move || write_file(&written, content));
-            let result = writing.await.map_err(io::Error::other).flatten();
+            let result = file.write(content).await;
             if let (Err(error), false) = (&result, fails) {
-                log_failure(&path, error);
+                log_failure(file.path(), error);
             }
             fails = result.is_err();
             saved = digest.filter(|_| !fails);
@@ -142,30 +137,10 @@ fn log_failure(path: &Path, error: &io::Error) {
     );
 }
 
-fn read_file(path: &Path) -> io::Result<Option<ValuesFile>> {
-    let bytes = match fs::read(path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        bytes => bytes?,
-    };
+async fn read(file: &dyn ValuesFile) -> io::Result<Option<FileContent>> {
     let damaged = || io::Error::new(io::ErrorKind::InvalidData, "the file is damaged");
-    decode(&bytes).map(Some).ok_or_else(damaged)
-}
-
-/// Without content, or if it cannot be written, no outdated file stays.
-fn write_file(path: &Path, content: Option<Vec<u8>>) -> io::Result<()> {
-    let remove = || match fs::remove_file(path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        removed => removed,
-    };
-    match content {
-        Some(bytes) => replace_file(path, &bytes).or_else(|error| remove().and(Err(error))),
-        None => remove(),
-    }
-}
-
-fn replace_file(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    path.parent().map_or(Ok(()), bridge_files::create_folder)?;
-    bridge_files::replace(path, bytes)
+    let bytes = file.read().await?;
+    bytes.map(|it| decode(&it).ok_or_else(damaged)).transpose()
 }
 
 fn encode(brokers: u64, routes: u64, values: &SavedValues) -> Vec<u8> {
@@ -181,7 +156,7 @@ fn encode(brokers: u64, routes: u64, values: &SavedValues) -> Vec<u8> {
     bytes
 }
 
-fn decode(bytes: &[u8]) -> Option<ValuesFile> {
+fn decode(bytes: &[u8]) -> Option<FileContent> {
     let (content, checksum) = bytes.split_last_chunk()?;
     if crc32c::crc32c(content) != u32::from_le_bytes(*checksum) {
         return None;
@@ -215,7 +190,7 @@ fn decode(bytes: &[u8]) -> Option<ValuesFile> {
     } else {
         return None;
     }
-    Some(ValuesFile {
+    Some(FileContent {
         brokers,
         routes,
         values,
@@ -263,18 +238,18 @@ mod tests {
         assert_eq!((file.routes, file.values.own), (7, values().own));
     }
 
-    #[test]
-    fn a_session_without_values_has_no_file() {
+    #[tokio::test]
+    async fn a_session_without_values_has_no_file() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("plant.values");
-        write_file(&path, Some(encode(5, 7, &values()))).unwrap();
-        let file = read_file(&path).unwrap().unwrap();
+        path.write(Some(encode(5, 7, &values()))).await.unwrap();
+        let file = read(&path).await.unwrap().unwrap();
         assert_eq!(
             (file.brokers, file.routes, file.values),
             (Some(5), 7, values())
         );
-        write_file(&path, None).unwrap();
-        assert_eq!(read_file(&path).unwrap(), None);
+        path.write(None).await.unwrap();
+        assert_eq!(read(&path).await.unwrap(), None);
     }
 
     #[test]
