@@ -239,7 +239,7 @@ pub(crate) fn wanted(config: &Config, name: &Name) -> DesiredSubscriptions {
         ordered_bindings: (routes.iter().filter(|route| is_ordered_by_source(route)))
             .flat_map(|route| route.keys())
             .collect(),
-        partners: partners(config, name, &routes),
+        partners: partners(config, name),
         keeps_others: draining().any(|route| !route.retired),
         retired: draining()
             .flat_map(|route| &route.subscriptions)
@@ -271,16 +271,17 @@ pub(crate) fn wanted(config: &Config, name: &Name) -> DesiredSubscriptions {
     desired
 }
 
-/// The [partners](DesiredSubscriptions::partners) of the session `name`, from which `routes` read.
-fn partners(config: &Config, name: &Name, routes: &[&RouteSpec]) -> BTreeSet<String> {
+/// The [partners](DesiredSubscriptions::partners) of the session `name`. If all its two-way routes are retired,
+/// they still count, because their backlog still crosses.
+fn partners(config: &Config, name: &Name) -> BTreeSet<String> {
     let sends_here = |route: &&RouteSpec| route.bindings.iter().any(|it| it.sink == *name);
     let senders = config.routes.iter().filter(sends_here);
     let senders: BTreeSet<_> = senders.map(|route| &route.source).collect();
     let mut partners = BTreeSet::new();
-    for route in routes
-        .iter()
-        .filter(|route| route.subscriptions.iter().any(|it| it.no_local))
-    {
+    let routes = config.routes.iter().filter(|route| route.source == *name);
+    let routes = routes.filter(|route| route.subscriptions.iter().any(|it| it.no_local));
+    let are_retired = routes.clone().all(|route| route.retired);
+    for route in routes.filter(|route| are_retired || !route.retired) {
         // The brokers may differ when `ordered_by` is added, so all retained messages have to cross then.
         let order = if is_ordered_by_source(route) {
             " ordered"
@@ -288,7 +289,8 @@ fn partners(config: &Config, name: &Name, routes: &[&RouteSpec]) -> BTreeSet<Str
             ""
         };
         let bindings = route.bindings.iter();
-        let bindings = bindings.filter(|it| !it.retired && senders.contains(&it.sink));
+        let bindings =
+            bindings.filter(|it| (are_retired || !it.retired) && senders.contains(&it.sink));
         partners.extend(bindings.map(|it| format!("{} {}{order}", it.sink_id(), it.topic)));
     }
     partners

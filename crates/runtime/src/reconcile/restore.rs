@@ -21,7 +21,7 @@ use crate::{ConditionType, ReplayPolicy, RetainPolicy, RouteSpec, Symptom};
 
 /// How often a restore checks whether it can begin.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// How often a restore checks whether the source has granted the filters that it had refused.
+/// How often a restore checks whether it can fetch filters that were refused or retired.
 const GRANT_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How soon a failed read or write of the record is repeated.
 const RECORD_RETRY: Duration = Duration::from_secs(5);
@@ -89,7 +89,7 @@ impl Restorer {
                     if let Some(doublings) = in_a_row.checked_sub(UNDAMPED_RESTORES) {
                         sleep(Duration::from_secs(1 << doublings.min(10)).min(MAX_DAMPING)).await;
                     }
-                    self.restore(started, is_interrupted).await
+                    self.restore(started, is_interrupted, is_first).await
                 };
                 // At the first connection, the source fetches for its new bindings, and records that itself.
                 (handled, left_out) = if is_first {
@@ -171,19 +171,27 @@ impl Restorer {
         &self,
         started: Duration,
         is_interrupted: bool,
+        is_first: bool,
     ) -> (Option<Duration>, Vec<TopicFilter>) {
+        let mut had_backlog = false;
         loop {
-            self.until_source_is_up_to_date().await;
+            // At the first connection, the destination still has the messages of its own backlog.
+            had_backlog |= self.until_source_is_up_to_date().await && !is_first;
             let lost = self.sink.state_lost();
             let Some((source, mut request, has_steps)) = self.request(lost) else {
+                if self.is_retired_two_way() {
+                    sleep(GRANT_POLL_INTERVAL).await;
+                    continue;
+                }
                 return (lost, Vec::new());
             };
             // A replay since the loss normally makes the fetch unnecessary. But steps drop an
             // unrequested replay of messages that they have seen, so fetch anyway if there are
-            // steps. The time of the loss is unknown if another process has noticed it.
+            // steps. The time of the loss is unknown if another process has noticed it. And a replay
+            // may have come before a backlog had brought its messages to the source.
             request
                 .unless_sent_since
-                .take_if(|lost| is_interrupted || (has_steps && *lost > started));
+                .take_if(|lost| is_interrupted || had_backlog || (has_steps && *lost > started));
             let done = (lost, refused_of(&*source, &request.filters));
             match fetch(&*source, request, has_steps).await {
                 Ok(0) | Err(RetainedError::Unsupported | RetainedError::Shared) => return done,
@@ -222,6 +230,17 @@ impl Restorer {
         }
     }
 
+    /// Whether a retired two-way route connects the two sessions. When such a route is used again,
+    /// its fetch leaves out the messages that have come from the destination. So the restore is still needed.
+    fn is_retired_two_way(&self) -> bool {
+        let topology = self.topology.current();
+        let is_retired = topology.in_order().any(|(route, spec, _)| {
+            (&route.source, &spec.sink) == (&self.source, &self.destination)
+                && (route.retired || spec.retired)
+        });
+        is_retired && self.way_back(&topology).is_some()
+    }
+
     /// Whether the source is connected, and no longer refuses one of `filters`.
     fn is_any_granted(&self, filters: &[TopicFilter]) -> bool {
         let topology = self.topology.current();
@@ -258,14 +277,16 @@ impl Restorer {
     }
 
     /// If a route leads back, the destination may have newer retained messages than the source.
-    /// Waits until they have reached the source, so that no restored message replaces them.
-    async fn until_source_is_up_to_date(&self) {
-        let (mut subscribed, mut has_logged) = (None, false);
+    /// Waits until they have reached the source, so that no restored message replaces them. Returns
+    /// whether such messages had been delayed.
+    async fn until_source_is_up_to_date(&self) -> bool {
+        let (mut subscribed, mut has_logged, mut had_backlog) = (None, false, false);
         loop {
             let topology = self.topology.current();
             let (now, wall) = (self.clock.monotonic(), self.clock.wall());
             let back = self.way_back(&topology);
-            let Some(back) = back else { return };
+            let Some(back) = back else { return had_backlog };
+            had_backlog |= self.sends_back(&topology, |at| at.after(OWN_VALUES_TIME) < wall);
             if back.state() == SourceState::Subscribed
                 || (back.state() == SourceState::Connected
                     && !back.connection().refused().is_empty())
@@ -276,7 +297,7 @@ impl Restorer {
                 // source. They may be newer retained messages too.
                 let is_late = |at: Timestamp| at < received || at.after(OWN_VALUES_TIME) < wall;
                 if now >= until && !self.sends_back(&topology, is_late) {
-                    return;
+                    return had_backlog;
                 }
                 if now >= until + LONG_WAIT && !std::mem::replace(&mut has_logged, true) {
                     warn!(

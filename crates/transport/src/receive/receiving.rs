@@ -174,9 +174,10 @@ impl DeliveryHandler {
         drop(state);
         // A retained message of a two-way route is not sent back to the broker that it came from.
         // It counts as a skipped replay.
-        if shared.writer.retained_echoes().is_echo(message, dup, now) && may_be_replay {
+        let mut echoes = shared.writer.retained_echoes();
+        if echoes.is_echo(message, dup, now) && may_be_replay {
             return Some(RetainedReplay {
-                bindings: Some(Arc::default()),
+                bindings: Some(echoes.receivers_of(message)),
                 qos: message.qos,
             });
         }
@@ -405,6 +406,7 @@ impl MessageHandler for DeliveryHandler {
 
     fn request_answered(&mut self) {
         let shared = &self.shared;
+        shared.writer.retained_echoes().request_answered();
         let had_messages = self.received_before != Some(shared.acks.line.received_count());
         shared
             .retained

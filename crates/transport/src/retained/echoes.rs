@@ -9,9 +9,10 @@
 //! leaves out only those that the bridge itself has published (decision 87).
 
 use std::collections::{BTreeSet, HashMap, HashSet};
+use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{FilterTrie, Message, Subscription};
+use bridge_core::{BindingKey, FilterTrie, Message, Subscription};
 
 use crate::DesiredSubscriptions;
 
@@ -37,9 +38,13 @@ pub(crate) struct RetainedEchoes {
     expected: HashMap<u64, Vec<ExpectedValue>>,
     /// The filters for which [`Self::expect_own`] was called.
     requested: FilterTrie<()>,
+    /// The bindings that still get the expected replays, because a restore or a resync is for them.
+    receivers: Arc<[BindingKey]>,
+    /// The SUBSCRIBE for these bindings has no answer yet. What arrives is live, and all routes need it.
+    awaits_answer: bool,
     /// A subscription of this session was [renewed](Self::renewing).
     has_renewed: bool,
-    /// The latest payloads that were published since the latest fetch began.
+    /// The latest payloads that were published since the session last asked for retained messages.
     published_since: HashMap<u64, u64>,
     /// The replays that have arrived. The broker repeats one if its acknowledgement was lost.
     arrived: HashMap<u64, u64>,
@@ -61,6 +66,9 @@ struct KnownValue {
     crossed: Option<u64>,
     /// The payload that the bridge has published here, until the broker sends another one.
     own: Option<u64>,
+    /// A payload that an earlier process has published without getting an answer. It may never be
+    /// published again, so it explains only itself.
+    maybe_own: Option<u64>,
 }
 
 /// What a session remembers across a restart.
@@ -72,6 +80,8 @@ pub(crate) struct SavedValues {
     pub(crate) own: Vec<RetainedDigest>,
     /// The retained messages of other clients that the bridge has forwarded or queued.
     pub(crate) forwarded: Vec<RetainedDigest>,
+    /// The latest retained messages that the bridge has published here without an answer.
+    pub(crate) unanswered: Vec<RetainedDigest>,
 }
 
 /// The topic and the payload of a retained message.
@@ -97,9 +107,16 @@ struct ExpectedValue {
 }
 
 impl KnownValue {
+    /// The latest payload that the bridge has published here without getting an answer.
+    fn unconfirmed(&self) -> Option<u64> {
+        self.unanswered.or(self.maybe_own)
+    }
+
     /// The broker has sent `payload`. Returns whether it had that one before.
     fn arrived(&mut self, payload: u64) -> bool {
-        self.own.take_if(|own| *own != payload);
+        self.own = [self.own, self.maybe_own.take()]
+            .contains(&Some(payload))
+            .then_some(payload);
         self.payload.replace(payload) == Some(payload)
     }
 }
@@ -117,13 +134,17 @@ impl RetainedEchoes {
             .subscriptions
             .iter()
             .filter(|it| wanted.is_two_way(it));
+        let is_retired = two_way.clone().next().is_none();
         self.filters = two_way.map(|asked| (&asked.filter, ())).collect();
         let partners = wanted.partners.iter().map(|it| digest_of(it.as_bytes()));
         let partners: BTreeSet<_> = partners.collect();
-        if !partners.is_subset(&self.partners) {
+        // The partners of retired routes count only if the session knows no others.
+        if self.partners.is_empty() || !(is_retired || partners.is_subset(&self.partners)) {
             // A new partner needs all retained messages, whoever has published them.
             if !self.partners.is_empty() {
-                self.known.values_mut().for_each(|known| known.own = None);
+                for known in self.known.values_mut() {
+                    (known.own, known.maybe_own) = (None, None);
+                }
             }
             self.partners = partners;
         }
@@ -150,17 +171,23 @@ impl RetainedEchoes {
             values.drain(..values.len().saturating_sub(MAX_EXPECTED - 1));
             values.reserve_exact(1);
             values.push(ExpectedValue {
-                payloads: [value.payload, value.unanswered],
+                payloads: [value.payload, value.unconfirmed()],
                 unanswered: value.unanswered,
                 needs_request: false,
             });
         }
         (self.repeated, self.replays_end) = (None, None);
+        self.receivers = Arc::default();
     }
 
     /// The SUBSCRIBE for `request` makes the broker send its retained messages, of which the bridge's
-    /// own ones must not go back.
-    pub(crate) fn expect_own(&mut self, request: &[Subscription], now: Duration) {
+    /// own ones must not go back. Only `receivers` get them.
+    pub(crate) fn expect_own(
+        &mut self,
+        request: &[Subscription],
+        receivers: Arc<[BindingKey]>,
+        now: Duration,
+    ) {
         let is_two_way = |it: &Subscription| !self.filters.overlapping(&it.filter).is_empty();
         if !request.iter().any(is_two_way) {
             return;
@@ -171,20 +198,37 @@ impl RetainedEchoes {
         for asked in request {
             self.requested.insert(&asked.filter, ());
         }
+        self.awaits_answer = !receivers.is_empty();
+        self.receivers = receivers;
+        // A broker replays no deletion.
+        let cleared = digest_of(&[]);
         for (topic, value) in &self.known {
-            let Some(own) = value.own else { continue };
+            let payloads =
+                [value.own, value.unconfirmed()].map(|it| it.filter(|it| *it != cleared));
+            if payloads == [None; 2] {
+                continue;
+            }
             let values = self.expected.entry(*topic).or_default();
-            if !values.iter().any(|it| it.explains(own)) {
+            let is_expected = |own: &u64| values.iter().any(|it| it.explains(*own));
+            if !payloads.iter().flatten().all(is_expected) {
                 values.drain(..values.len().saturating_sub(MAX_EXPECTED - 1));
                 values.reserve_exact(1);
                 values.push(ExpectedValue {
-                    payloads: [Some(own), value.unanswered],
+                    payloads,
                     unanswered: None,
                     needs_request: true,
                 });
             }
             self.replays_end = None;
         }
+    }
+
+    /// The bindings that get a message although it [is an echo](Self::is_echo).
+    pub(crate) fn receivers_of(&self, echo: &Message) -> Arc<[BindingKey]> {
+        if self.is_replaced(echo) {
+            return Arc::default();
+        }
+        Arc::clone(&self.receivers)
     }
 
     /// A subscription is renewed in place of a fetch. The session may have published since it has
@@ -199,13 +243,18 @@ impl RetainedEchoes {
 
     /// A connection has ended.
     pub(crate) fn disconnected(&mut self, now: Duration) {
-        if self.have_replays_ended(now) {
+        if self.awaits_answer || self.have_replays_ended(now) {
             self.take_all();
         }
     }
 
     fn have_replays_ended(&self, now: Duration) -> bool {
         self.replays_end.is_some_and(|end| now >= end)
+    }
+
+    /// The answer to a request is being read. The replays may follow in the same read.
+    pub(crate) const fn request_answered(&mut self) {
+        self.awaits_answer = false;
     }
 
     /// The broker has answered a SUBSCRIBE.
@@ -228,10 +277,11 @@ impl RetainedEchoes {
         self.expected.clear();
         self.arrived.clear();
         self.requested = FilterTrie::default();
+        (self.receivers, self.awaits_answer) = (Arc::default(), false);
     }
 
-    /// The SUBSCRIBE of a fetch is about to be sent.
-    pub(crate) fn fetching(&mut self) {
+    /// A SUBSCRIBE that asks for retained messages is about to be sent.
+    pub(crate) fn requesting(&mut self) {
         self.published_since.clear();
     }
 
@@ -266,7 +316,7 @@ impl RetainedEchoes {
             if is_accepted {
                 known.payload = Some(payload);
                 known.crossed = Some(payload);
-                known.own = Some(payload);
+                (known.own, known.maybe_own) = (Some(payload), None);
             }
         }
     }
@@ -297,7 +347,9 @@ impl RetainedEchoes {
         {
             values.retain(|it| !it.needs_request);
         }
-        if let Some(expected) = self.take_expected(topic, payload) {
+        if !self.awaits_answer
+            && let Some(expected) = self.take_expected(topic, payload)
+        {
             self.replays_end = Some(now + REPLAYS_END_AFTER);
             if let Some(known) = self.known.get_mut(&topic) {
                 // The message may have expired. If it is published again, it is recorded again.
@@ -345,7 +397,7 @@ impl RetainedEchoes {
             return false;
         };
         let known = self.known.get(&topic);
-        known.is_some_and(|known| [known.own, known.unanswered].contains(&Some(payload)))
+        known.is_some_and(|known| [known.own, known.unconfirmed()].contains(&Some(payload)))
     }
 
     /// Records a fetched message. Returns whether it has crossed before, or is about to be
@@ -369,8 +421,7 @@ impl RetainedEchoes {
         }
     }
 
-    /// What outlasts the process. A message stays in these lists while a newer one of its topic is
-    /// unanswered, because its replay would otherwise replace the newer one.
+    /// What outlasts the process.
     pub(crate) fn to_save(&self) -> SavedValues {
         let (cleared, mut saved) = (digest_of(&[]), SavedValues::default());
         saved.partners.clone_from(&self.partners);
@@ -382,7 +433,10 @@ impl RetainedEchoes {
                 (&mut saved.forwarded, known.crossed.filter(|_| is_current))
             };
             let payload = payload.filter(|payload| *payload != cleared);
-            list.extend(payload.map(|payload| RetainedDigest(*topic, payload)));
+            let digest = |payload| RetainedDigest(*topic, payload);
+            list.extend(payload.map(digest));
+            let unanswered = known.unconfirmed().filter(|payload| *payload != cleared);
+            saved.unanswered.extend(unanswered.map(digest));
         }
         saved
     }
@@ -398,6 +452,11 @@ impl RetainedEchoes {
                 known.payload = are_same.then_some(payload);
                 known.crossed = known.payload;
                 known.own = is_own.then_some(payload);
+            }
+        }
+        for RetainedDigest(topic, payload) in saved.unanswered {
+            if let Some(known) = self.entry(topic) {
+                known.maybe_own = Some(payload);
             }
         }
     }
@@ -521,7 +580,7 @@ mod tests {
     #[test]
     fn i08_a_value_that_is_published_during_a_fetch_beats_the_fetched_one() {
         let mut echoes = reconnected(Some(true), true);
-        echoes.fetching();
+        echoes.requesting();
         assert!(!echoes.is_replaced(&value("foreign")));
         accept(&mut echoes, "off");
         assert!(echoes.is_replaced(&value("on")) && !echoes.is_replaced(&value("off")));
@@ -564,7 +623,7 @@ mod tests {
             echoes.set_wanted(&wanted);
             assert_eq!(echoes.is_own(&value("on")), is_own);
             assert!(!echoes.is_own(&value("off")));
-            echoes.expect_own(&wanted.subscriptions, NOW);
+            echoes.expect_own(&wanted.subscriptions, Arc::default(), NOW);
             echoes.subscribed(NOW);
             let dropped = ["on", "on"].map(|it| echoes.is_echo(&value(it), false, NOW));
             assert_eq!(dropped, [is_own, false]);
@@ -572,10 +631,74 @@ mod tests {
     }
 
     #[test]
+    fn i08_an_own_value_of_a_restore_goes_only_to_its_bindings_and_not_after_a_newer_one() {
+        let name = bridge_core::Name::parse("copy").unwrap();
+        let receivers: Arc<[_]> = [BindingKey::new(name.clone(), name)].into();
+        let mut echoes = reconnected(Some(true), true);
+        echoes.requesting();
+        echoes.expect_own(
+            &two_way("a/#", "plant").subscriptions,
+            receivers.clone(),
+            NOW,
+        );
+        assert!(!echoes.is_echo(&value("on"), false, NOW), "it is live");
+        echoes.request_answered();
+        assert!(echoes.is_echo(&value("on"), false, NOW));
+        assert_eq!(echoes.receivers_of(&value("on")), receivers);
+        accept(&mut echoes, "off");
+        assert!(echoes.receivers_of(&value("on")).is_empty());
+    }
+
+    #[test]
+    fn i07_an_unanswered_value_of_an_earlier_process_explains_only_itself() {
+        for (payload, is_own) in [("on", true), ("foreign", false)] {
+            let mut echoes = RetainedEchoes::default();
+            echoes.restore(reconnected(None, true).to_save(), true);
+            echoes.set_wanted(&two_way("a/#", "plant"));
+            assert_eq!(echoes.is_own(&value(payload)), is_own);
+            echoes.expect_replays();
+            assert_eq!(echoes.is_echo(&value(payload), false, NOW), is_own);
+        }
+    }
+
+    #[test]
+    fn i07_a_resync_that_is_cut_off_costs_no_later_live_value() {
+        let name = bridge_core::Name::parse("copy").unwrap();
+        let receivers = [BindingKey::new(name.clone(), name)].into();
+        let mut echoes = reconnected(Some(true), true);
+        echoes.expect_own(&two_way("a/#", "plant").subscriptions, receivers, NOW);
+        echoes.disconnected(NOW);
+        echoes.connected(true, NOW);
+        echoes.request_answered();
+        assert!(!echoes.is_echo(&value("on"), false, NOW * 100));
+    }
+
+    #[test]
+    fn i07_no_replay_of_a_deletion_is_expected() {
+        let mut echoes = reconnected(Some(true), true);
+        echoes.published(&value(""));
+        assert_eq!(echoes.to_save().unanswered, []);
+        accept(&mut echoes, "");
+        echoes.expect_own(&two_way("a/#", "plant").subscriptions, Arc::default(), NOW);
+        assert!(!echoes.is_echo(&value(""), false, NOW));
+    }
+
+    #[test]
+    fn i08_the_partner_of_a_route_that_was_retired_long_ago_is_not_new() {
+        let mut echoes = reconnected(Some(true), true);
+        echoes.set_wanted(&DesiredSubscriptions {
+            partners: ["plant".to_owned(), "old plant".to_owned()].into(),
+            ..DesiredSubscriptions::default()
+        });
+        echoes.set_wanted(&two_way("a/#", "plant"));
+        assert!(echoes.is_own(&value("on")));
+    }
+
+    #[test]
     fn i07_a_subscribe_for_other_topics_costs_no_live_repeat_of_an_own_value() {
         let mut echoes = reconnected(Some(true), true);
         echoes.set_wanted(&two_way("+/#", "plant"));
-        echoes.expect_own(&two_way("b/#", "plant").subscriptions, NOW);
+        echoes.expect_own(&two_way("b/#", "plant").subscriptions, Arc::default(), NOW);
         assert!(!echoes.is_echo(&value("on"), false, NOW));
     }
 

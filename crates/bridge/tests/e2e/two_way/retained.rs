@@ -9,7 +9,7 @@ use super::{
     numbers, sorted,
 };
 use crate::fixture::{
-    Bridge, BridgeBuilder, TIMEOUT, eventually, publish, stdout_of, subscriber, take_down,
+    Bridge, BridgeBuilder, TIMEOUT, eventually, publish, stdout_of, subscriber, take_down, values,
     values_below,
 };
 
@@ -183,6 +183,43 @@ async fn i08_a_wider_filter_does_not_set_the_broker_of_the_writer_back() {
         env.bridge.ready().await;
         expect_no_old_value(&mut env, &format!("{protocol}, restart: {restarts}")).await;
     }
+}
+
+#[tokio::test]
+async fn i08_a_filter_that_is_added_after_a_kill_sets_no_broker_back_on_mqtt_3_1_1() {
+    let narrow = BOTH.replace("xyz/#", "xyz/+, xyz/line1/marker");
+    let mut env = TwoWay::start(&format!("{}{NO_RESTORE}", PROTOCOLS[1]), &narrow).await;
+    env.write(PLANT, "a", "old").await;
+    assert_eq!(env.equal_values().await.len(), TOPICS);
+    env.run("bindings pause xyz/out").await;
+    // The stop saves the record. After the kill, the session has to repeat its subscriptions.
+    env.bridge.restart().await;
+    env.bridge.kill().await;
+    env.write(PLANT, "a", "new").await;
+    env.set_routes(&narrow.replace("xyz/+,", "xyz/+, xyz/line2/+,"));
+    env.bridge.start_again().await;
+    expect_no_old_value(&mut env, "after a kill").await;
+}
+
+#[tokio::test]
+async fn i08_a_broker_that_loses_its_data_while_the_route_is_retired_gets_it_back() {
+    let mut env = TwoWay::start(PROTOCOLS[0], BOTH).await;
+    env.write(PLANT, "a", "old").await;
+    assert_eq!(env.equal_values().await.len(), TOPICS);
+    let record = env.installation.data_dir().join("state/restores.json");
+    let count = |stage| std::fs::read_to_string(&record).map_or(0, |it| it.matches(stage).count());
+    eventually("the first start is over", || count("finished") == 2).await;
+    env.reload(&BOTH.replace("both,", "both, retired: true,"))
+        .await;
+    env.until_logged("source_drained", 2).await;
+    env.source.restart().await;
+    eventually("the restore waits", || count("begun") == 1).await;
+    env.set_routes(BOTH);
+    env.run("reload").await;
+    wait_for("the plant has its messages", TIMEOUT, async || {
+        (values(env.source.port()).await.len() == TOPICS).then_some(())
+    })
+    .await;
 }
 
 /// The fetch at the empty hub ends after the bridge has begun to publish there.

@@ -494,7 +494,8 @@ impl<'a> StaleSubscriptions<'a> {
                 // Mosquitto 2.0.11 would send retained messages for a shared subscription too.
                 if shared.config.protocol == Protocol::V311 {
                     let mut echoes = shared.writer.retained_echoes();
-                    echoes.expect_own(std::slice::from_ref(asked), shared.clock.monotonic());
+                    let now = shared.clock.monotonic();
+                    echoes.expect_own(std::slice::from_ref(asked), Arc::default(), now);
                     echoes.expect_twice();
                 }
                 // If the connection ends now, the planner must not blame the filters of `request`.

@@ -251,7 +251,8 @@ impl FetchRunner<'_, '_> {
     /// have arrived.
     async fn values(&mut self, fetch: Fetch) -> Result<u64, SubscribeError> {
         let (shared, retained) = (self.shared, &self.shared.retained);
-        let (is_requested, takes_own) = (fetch.receivers.is_some(), fetch.takes_own);
+        let is_requested = fetch.receivers.is_some();
+        let own_value_receivers = fetch.receivers.clone().filter(|_| fetch.takes_own);
         let skips_known = |it: &Subscription| !fetch.skips_known.overlapping(&it.filter).is_empty();
         let plan = if fetch.subscriptions.iter().all(skips_known) {
             ReplayPlan::Renewal
@@ -283,9 +284,13 @@ impl FetchRunner<'_, '_> {
         let arrived = || retained.lock().tracker.arrived();
         let (before, asked): (_, Vec<_>) = (arrived(), again.values().cloned().collect());
         for request in asked.chunks(MAX_FILTERS_PER_REQUEST) {
-            if is_requested && !takes_own {
-                let now = shared.clock.monotonic();
-                shared.writer.retained_echoes().expect_own(request, now);
+            if is_requested {
+                let (mut echoes, now) = (shared.writer.retained_echoes(), shared.clock.monotonic());
+                echoes.expect_own(
+                    request,
+                    own_value_receivers.clone().unwrap_or_default(),
+                    now,
+                );
             }
             subscribe_each(shared, request, &plan).await?;
         }

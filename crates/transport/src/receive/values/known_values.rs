@@ -5,10 +5,10 @@
 //! latest changes.
 //!
 //! ```text
-//!   magic, digest of the brokers, digest of the routes, partners, own values, forwarded values, CRC-32C
+//!   magic, digest of the brokers, digest of the routes, partners, own, forwarded and unanswered values, CRC-32C
 //! ```
 //!
-//! Each of the three lists begins with its length, and a value is the digests of its topic and its payload.
+//! Each of the four lists begins with its length, and a value is the digests of its topic and its payload.
 //! All of these numbers have 8 bytes. Version 0.2.0 has written only the digest of the routes, and values.
 
 use std::io;
@@ -80,7 +80,7 @@ pub(in crate::receive) async fn keep_saved(
         };
         let is_last = ended.run_until_cancelled(due).await.is_none();
         let values = shared.writer.retained_echoes().to_save();
-        let count = values.own.len() + values.forwarded.len();
+        let count = values.own.len() + values.forwarded.len() + values.unanswered.len();
         let content = (count > 0 && needs_file(&shared.wanted.borrow()))
             .then(|| encode(brokers(shared), routes(shared), &values));
         let digest = Some(content.as_deref().map(digest_of));
@@ -146,7 +146,7 @@ async fn read(file: &dyn ValuesFile) -> io::Result<Option<FileContent>> {
 fn encode(brokers: u64, routes: u64, values: &SavedValues) -> Vec<u8> {
     let mut numbers = vec![brokers, routes, values.partners.len() as u64];
     numbers.extend(&values.partners);
-    for list in [&values.own, &values.forwarded] {
+    for list in [&values.own, &values.forwarded, &values.unanswered] {
         numbers.push(list.len() as u64);
         numbers.extend(list.iter().flat_map(|it| [it.0, it.1]));
     }
@@ -182,7 +182,11 @@ fn decode(bytes: &[u8]) -> Option<FileContent> {
         for _ in 0..numbers.next()? {
             values.partners.insert(numbers.next()?);
         }
-        for list in [&mut values.own, &mut values.forwarded] {
+        for list in [
+            &mut values.own,
+            &mut values.forwarded,
+            &mut values.unanswered,
+        ] {
             for _ in 0..numbers.next()? {
                 list.push(pair(numbers)?);
             }
@@ -226,6 +230,7 @@ mod tests {
             partners: [9].into(),
             own: vec![RetainedDigest(1, 2)],
             forwarded: vec![RetainedDigest(3, u64::MAX)],
+            unanswered: vec![RetainedDigest(1, 4)],
         }
     }
 

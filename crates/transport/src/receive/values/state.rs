@@ -2,6 +2,7 @@
 //! both use it.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
@@ -124,7 +125,7 @@ impl ReplayPlan {
             Self::Existing => return RetainHandling::IfNew,
             Self::Never => return RetainHandling::Never,
             Self::Fetch => {
-                shared.writer.retained_echoes().fetching();
+                shared.writer.retained_echoes().requesting();
                 return RetainHandling::Fetch;
             }
             Self::New => (RetainHandling::IfNew, &None),
@@ -137,9 +138,11 @@ impl ReplayPlan {
                 (RetainHandling::Always, &None)
             }
         };
-        if receivers.is_none() {
-            let now = shared.clock.monotonic();
-            shared.writer.retained_echoes().expect_own(request, now);
+        shared.writer.retained_echoes().requesting();
+        // For a restore or a resync, `FetchRunner` has made this call, with the receivers.
+        if receivers.as_ref().is_none_or(|it| it.is_empty()) {
+            let (mut echoes, now) = (shared.writer.retained_echoes(), shared.clock.monotonic());
+            echoes.expect_own(request, Arc::default(), now);
         }
         let is_for_all = receivers.is_none() && !shared.writer.retained_echoes().expects_echoes();
         let (mut state, now) = (shared.retained.lock(), shared.clock.monotonic());
