@@ -2,6 +2,7 @@
 //! can be killed and started again.
 
 mod changes;
+mod two_way;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::poll_fn;
@@ -39,12 +40,13 @@ use crate::disk::{self, FreeSpace};
 use crate::network::lease::{LeaseLine, PAIR, SimLeases};
 use crate::network::state::StateLine;
 use crate::network::{LIVES, SimNetwork, Uplink};
-use crate::plan::{BACK, Binding, GroupSetup, Layout, Plan, ROUTES, SOURCE, set_steps};
+use crate::plan::{BACK, Binding, GroupSetup, Layout, Plan, ROUTES, SOURCE, TwoWayFile, set_steps};
 use crate::server::SimServer;
 use crate::storage::{SimJournal, SimStore};
 use crate::surroundings::Surroundings;
 use crate::trace::Trace;
 pub use changes::ReloadAnswer;
+use two_way::ValuesFiles;
 
 /// The id of the bridge.
 const BRIDGE_ID: &str = "bridge";
@@ -96,6 +98,10 @@ pub struct Bridge {
     journal: JournalOptions,
     disk_budget: Option<u64>,
     chance: SeededRng,
+    /// The present file of a world with a two-way route.
+    two_way: Option<TwoWayFile>,
+    /// The files in which the sessions save their retained messages.
+    values_files: Arc<ValuesFiles>,
     routes: Vec<RouteSpec>,
     session_ids: BTreeMap<Name, Name>,
     removed: BTreeSet<String>,
@@ -376,6 +382,8 @@ impl Bridge {
             },
             disk_budget: plan.disk_budget,
             chance: SeededRng::new(plan.seed),
+            two_way: TwoWayFile::of(plan),
+            values_files: Arc::default(),
             routes,
             session_ids: BTreeMap::new(),
             removed: BTreeSet::new(),
@@ -397,6 +405,7 @@ impl Bridge {
             damaged: 0,
             unexplained: None,
         };
+        bridge.read_two_way_file();
         if let Some(setup) = &plan.changes {
             bridge.configure(plan, &Layout::new(&setup.first));
             // The operator needs the conditions until the end.
@@ -501,6 +510,7 @@ impl Bridge {
             let network = Network::Embedded(uplink.clone());
             let session = SessionConfig {
                 network,
+                values_file: self.values_file(session, uplink),
                 ..session.clone()
             };
             (name.clone(), Arc::new(session) as _)

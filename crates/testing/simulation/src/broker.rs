@@ -20,7 +20,7 @@ use tokio::time::Instant;
 use crate::network::{End, SimHost};
 use crate::trace::Trace;
 pub use policy::{BrokerRefusal, OverlapCopies, Policy, Quota, Rule, Which};
-pub use record::{Arrival, LossCause, Record, Transfer};
+pub use record::{Arrival, LossCause, Record, RetainedChange, Transfer};
 use session::BrokerSession;
 
 /// `max_inflight_messages` of Mosquitto: its window if a client announces none, and its Receive
@@ -147,6 +147,8 @@ impl SimBroker {
                 session.end(record);
             }
             state.retained.clear();
+            let emptied = (Instant::now(), RetainedChange::Emptied);
+            state.record.retained.push(emptied);
         }
     }
 }
@@ -160,7 +162,7 @@ impl SimHost for SimBroker {
 impl SimBrokerState {
     /// Retains a message if necessary, and adds it to every session with a matching subscription.
     fn distribute(&mut self, publish: &RawPublish) {
-        self.retain(publish);
+        self.retain(publish, false);
         let now = Instant::now();
         let mut wanted = self.share(publish, now);
         for (id, session) in &mut self.sessions {
@@ -172,7 +174,7 @@ impl SimBrokerState {
                 let matched = self.record.matched.entry(number).or_default();
                 matched.extend(filters.map(|filter| (id.clone(), filter.clone())));
             }
-            wanted |= session.offer(publish, &self.policy, now, &mut self.record);
+            wanted |= session.offer(publish, false, &self.policy, now, &mut self.record);
         }
         if !wanted && let Some(number) = number_of(&publish.payload) {
             self.record.lost.insert(number, LossCause::NoSession);
@@ -208,10 +210,31 @@ impl SimBrokerState {
         !groups.is_empty()
     }
 
-    fn retain(&mut self, publish: &RawPublish) {
+    /// Retains a message of the client `from` if necessary, and gives it to the subscribers.
+    fn accept(&mut self, publish: &RawPublish, from: &str) {
+        self.retain(publish, true);
+        let (now, publish) = (
+            Instant::now(),
+            &RawPublish {
+                dup: false,
+                ..publish.clone()
+            },
+        );
+        for (id, session) in &mut self.sessions {
+            session.offer(publish, id == from, &self.policy, now, &mut self.record);
+        }
+    }
+
+    fn retain(&mut self, publish: &RawPublish, by_bridge: bool) {
         if !publish.retain {
             return;
         }
+        let change = RetainedChange::Set {
+            topic: publish.topic.clone(),
+            number: number_of(&publish.payload),
+            by_bridge,
+        };
+        self.record.retained.push((Instant::now(), change));
         if publish.payload.is_empty() {
             self.retained.remove(&publish.topic);
         } else {

@@ -19,6 +19,7 @@ mod pair;
 mod server;
 mod steps;
 mod timeline;
+mod two_way;
 mod verdicts;
 mod way_back;
 mod whereabouts;
@@ -43,6 +44,7 @@ pub use meters::judge_meters;
 pub use pair::judge_pair;
 pub use server::judge_server;
 pub use steps::judge_steps;
+pub use two_way::judge_two_way;
 pub use way_back::judge_way_back;
 
 /// How long a message may take if nothing holds it up. A session can wait up to a minute before it

@@ -21,6 +21,7 @@
 //! The seeds from [`STEPPING`](plan::STEPPING) on give worlds with steps that drop, split and fail.
 //! Those from [`METERING`](plan::METERING) on give worlds with windows, alarms and a Sparkplug node.
 //! Those from [`GROUPING`](plan::GROUPING) on give a `$share` group that grows, shrinks and restarts.
+//! Those from [`TWO_WAY`](plan::TWO_WAY) on give a two-way route, with retained messages.
 //!
 //! ```text
 //!   seed ─► Plan ─► World ─┬─ Bridge: Reader ─► Runtime ─► Writer    (real)

@@ -9,7 +9,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use std::{fs, io, thread};
 
-use bridge_simulation::plan::{BATCHING, CHANGING, GROUPING, METERING, STEPPING, TWO_WAY};
+use bridge_simulation::plan::{
+    BATCHING, CHANGING, GROUPING, METERING, STEPPING, TWO_WAY, WAY_BACK,
+};
 use bridge_simulation::{Plan, Without, WorldOutcome};
 use bridge_testkit::ExceptionCounts;
 use parking_lot::Mutex;
@@ -49,9 +51,7 @@ pub(crate) fn end(outcome: &WorldOutcome) -> String {
 }
 
 /// Runs worlds for the time `lasts`, beginning with the seed `first`, one at a time on each core.
-/// About a third of the worlds have changes of the configuration, a thirteenth have a server as their
-/// destination, a thirteenth have steps, a thirteenth have meters, a thirteenth have a group, and two of
-/// five others get a way back.
+/// `docs/src/testing.md#simulated-faults` has the share of each kind of world.
 pub(crate) fn run(first: u64, lasts: Duration) -> ExitCode {
     println!("running worlds for {lasts:?}, beginning with seed {first}");
     let end = Instant::now() + lasts;
@@ -61,21 +61,23 @@ pub(crate) fn run(first: u64, lasts: Duration) -> ExitCode {
     let work = || -> io::Result<()> {
         while Instant::now() < end {
             let seed = next.fetch_add(1, Ordering::Relaxed);
-            // 13 and 5 have no factor in common with the periods in which seeds choose kinds of worlds.
+            // 97, 13 and 5 have no factor in common with the periods in which seeds choose kinds of worlds.
             let seed = if seed >= CHANGING {
                 seed
+            } else if (seed / 97).is_multiple_of(3) {
+                seed % WAY_BACK + TWO_WAY
             } else if seed % 13 < 4 {
-                seed % TWO_WAY + CHANGING
+                seed % WAY_BACK + CHANGING
             } else if seed % 13 == 4 {
-                seed % TWO_WAY + BATCHING
+                seed % WAY_BACK + BATCHING
             } else if seed % 13 == 5 {
-                seed % TWO_WAY + STEPPING
+                seed % WAY_BACK + STEPPING
             } else if seed % 13 == 6 {
-                seed % TWO_WAY + METERING
+                seed % WAY_BACK + METERING
             } else if seed % 13 == 7 {
-                seed % TWO_WAY + GROUPING
+                seed % WAY_BACK + GROUPING
             } else if seed % 5 < 2 {
-                seed % TWO_WAY + TWO_WAY
+                seed % WAY_BACK + WAY_BACK
             } else {
                 seed
             };

@@ -9,6 +9,7 @@ pub(crate) mod meters;
 pub(crate) mod scenario;
 mod server;
 mod steps;
+mod two_way;
 mod way_back;
 mod without;
 
@@ -34,7 +35,8 @@ pub use meters::{METERING, MeterJob, MeterSetup};
 pub use scenario::InvalidScenario;
 pub use server::{BATCHING, ServerFault, ServerSetup};
 pub use steps::{FILTERED, PARTS, STEPPING, set_steps};
-pub use way_back::{BACK, TWO_WAY, WayBack};
+pub use two_way::{CLOUD, TWO_WAY, TwoWayEdit, TwoWayFile, TwoWaySetup};
+pub use way_back::{BACK, WAY_BACK, WayBack};
 pub use without::{InvalidWithout, Without};
 
 /// How long the bridge gets to subscribe before the first message.
@@ -119,6 +121,8 @@ pub struct Plan {
     pub faults: Vec<Fault>,
     /// The traffic from a destination to the source, on the same connections.
     pub way_back: Option<WayBack>,
+    /// Set in a world with a two-way route. It then has no `bindings`.
+    pub two_way: Option<TwoWaySetup>,
     /// Set in a world whose configuration changes. It then has no `bindings`.
     pub changes: Option<ChangeSetup>,
     /// Set if all bindings send to a server, and not to brokers.
@@ -235,6 +239,8 @@ pub enum Trouble {
     BindingChanges(&'static str),
     /// The sessions, routes or bindings in the configuration change.
     Change(Rollout),
+    /// The file of a world with a two-way route changes. A running process reloads it.
+    TwoWayEdit(TwoWayEdit),
     /// A fault of the member of a group that has this number.
     Member(u32, MemberFault),
     /// An operator redrives all dead letters.
@@ -320,6 +326,11 @@ impl Draw {
         from[index].clone()
     }
 
+    fn time_within(&mut self, span: Duration) -> Duration {
+        let span = u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
+        Duration::from_millis(self.0.below(span))
+    }
+
     /// Returns a random duration. Short and long ones are equally frequent.
     fn duration(&mut self, longest: Duration) -> Duration {
         let longest = u64::try_from(longest.as_millis()).unwrap_or(u64::MAX);
@@ -340,8 +351,9 @@ impl Plan {
 
     /// The plan for this seed.
     pub fn of(seed: u64) -> Self {
-        let has_little_memory =
-            !(CHANGING..STEPPING).contains(&seed) && (seed % 8 == 1 || seed % 32 == 3);
+        let has_little_memory = !(CHANGING..STEPPING).contains(&seed)
+            && seed < TWO_WAY
+            && (seed % 8 == 1 || seed % 32 == 3);
         let mut draw = Draw(SeededRng::new(seed.rotate_left(32)));
         Self {
             cache_limit: has_little_memory.then(|| draw.pick(&[8_000, 24_000, 64_000])),
@@ -350,6 +362,9 @@ impl Plan {
     }
 
     fn with_enough_memory(seed: u64) -> Self {
+        if seed >= TWO_WAY {
+            return Self::with_two_way(seed);
+        }
         if seed >= GROUPING {
             return Self::with_group(seed);
         }
@@ -365,8 +380,8 @@ impl Plan {
         if seed >= CHANGING {
             return Self::with_changes(seed);
         }
-        if seed >= TWO_WAY {
-            return Self::of(seed % TWO_WAY).with_way_back(seed);
+        if seed >= WAY_BACK {
+            return Self::of(seed % WAY_BACK).with_way_back(seed);
         }
         if let Some(bottleneck) = Bottleneck::of(seed) {
             return bottleneck.plan(seed);
@@ -433,6 +448,7 @@ impl Plan {
             messages,
             faults,
             way_back: None,
+            two_way: None,
             changes: None,
             server: None,
         };
@@ -585,8 +601,7 @@ impl Draw {
         messages: usize,
         span: Duration,
     ) -> Vec<Fault> {
-        let span = u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
-        let at = Duration::from_millis(self.0.below(span));
+        let at = self.time_within(span);
         if self.one_in(2) {
             return self.machine_faults(at);
         }
@@ -704,10 +719,9 @@ impl Draw {
             )
         };
         faults.retain(|fault| !disk(fault));
-        let span = u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
         for _ in 0..self.between(0, 3) {
             faults.push(Fault {
-                at: Duration::from_millis(self.0.below(span)),
+                at: self.time_within(span),
                 lasts: self.duration(Duration::from_secs(600)),
                 trouble: self.pick(&[
                     Trouble::DatabaseAway(Reach::Refused),
@@ -803,6 +817,9 @@ impl fmt::Display for Plan {
         }
         if let Some(group) = &self.group {
             writeln!(f, "  {group:?}")?;
+        }
+        if let Some(file) = TwoWayFile::of(self) {
+            writeln!(f, "  {:?}\n{}", self.two_way, file.text())?;
         }
         if let Some(server) = &self.server {
             writeln!(f, "  {server:?}")?;

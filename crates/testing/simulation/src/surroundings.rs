@@ -5,7 +5,7 @@ use crate::clock::SimClock;
 use crate::database::SimDatabase;
 use crate::network::SimNetwork;
 use crate::network::lease::SimLeases;
-use crate::plan::{DESTINATIONS, Plan, SOURCE};
+use crate::plan::{DESTINATIONS, Plan, SOURCE, TwoWaySetup};
 use crate::server::SimServer;
 use crate::trace::Trace;
 use bridge_testkit::codec::RawPublish;
@@ -47,6 +47,9 @@ impl Surroundings {
             } else {
                 policy.max_packet_size = plan.max_packet_size;
             }
+            if let Some(setup) = plan.two_way {
+                policy.overlap = setup.overlap;
+            }
             let broker = SimBroker::new(host, Arc::clone(&trace), policy);
             network.add(host, broker.clone(), plan.link(host));
             (host, broker)
@@ -71,11 +74,21 @@ impl Surroundings {
         self.trace.note("world", what);
     }
 
-    /// Publishes every message at the source when it is due.
+    /// Publishes every message when it is due: at the source, or else at the broker of its writer.
     pub(crate) async fn publish(&self, plan: &Plan, start: Instant) {
         for (at, publish) in &plan.messages {
             sleep_until(start + *at).await;
-            self.publish_one(publish);
+            let Some(setup) = plan.two_way else {
+                self.publish_one(publish);
+                continue;
+            };
+            let host = TwoWaySetup::writer_of(&publish.topic);
+            let publish = RawPublish {
+                topic: setup.topic_at(host, &publish.topic),
+                ..publish.clone()
+            };
+            self.trace.note("publisher", format_args!("{publish:?}"));
+            self.brokers[host].publish(&publish);
         }
     }
 

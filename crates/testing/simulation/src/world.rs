@@ -9,7 +9,7 @@ use bridge_testkit::ExceptionCounts;
 use bridge_testkit::codec::RawPublish;
 use tokio::time::Instant;
 
-use crate::bridge::{Bridge, OTHER_FILTER};
+use crate::bridge::{Bridge, OTHER_FILTER, RETRY_INTERVAL};
 use crate::broker::{Policy, Quota};
 use crate::judge::{self, Finding, Times};
 use crate::machine;
@@ -78,6 +78,15 @@ async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
         begun: start,
         mended: Instant::now(),
     };
+    if plan.two_way.is_some() {
+        attend(&mut bridges, Instant::now() + RETRY_INTERVAL + SHORT_QUIET).await;
+        for bridge in &bridges {
+            bridge.start_job(JobKind::Redrive);
+        }
+        attend(&mut bridges, Instant::now() + SHORT_QUIET).await;
+        let findings = judge::judge_two_way(plan, &bridges, &around, times);
+        return WorldOutcome::new(findings, &around, start);
+    }
     let mut pace = PACE;
     if plan.changes.is_some() {
         operator.follow_advice(&mut bridges).await;
@@ -180,6 +189,11 @@ impl Surroundings {
                     operator.begin(*rollout, bridges, instance).await;
                 }
                 Trouble::Change(rollout) => operator.finish(rollout.by, bridges, instance).await,
+                Trouble::TwoWayEdit(edit) => {
+                    for bridge in &mut *bridges {
+                        bridge.edit_two_way(*edit, begins).await;
+                    }
+                }
                 _ => {
                     self.turn(trouble, begins);
                     turn_bridge(trouble, begins, &mut bridges[instance]).await;

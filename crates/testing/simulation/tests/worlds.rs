@@ -15,7 +15,7 @@ use bridge_simulation::broker::{BrokerRefusal, Rule, Which};
 use bridge_simulation::network::Reach;
 use bridge_simulation::plan::{
     BATCHING, Bottleneck, CHANGING, Exit, Fault, GROUPING, GroupSetup, METERING, MemberFault, Plan,
-    Return, SOURCE, STEPPING, TWO_WAY, Trouble,
+    Return, SOURCE, STEPPING, TWO_WAY, Trouble, WAY_BACK,
 };
 use bridge_testkit::{ProtocolLevel, RawPublish};
 
@@ -89,6 +89,22 @@ fn i33_the_scenarios_of_changes_keep_the_promises() {
 }
 
 #[test]
+fn i08_the_scenarios_of_two_way_routes_keep_the_promises() {
+    let files = fs::read_dir(scenario("two-way")).unwrap();
+    for file in files.map(|file| file.unwrap().path().display().to_string()) {
+        // None of them may hide behind an exception.
+        let (text, kept) = world(&file, "findings");
+        assert!(kept && !text.contains("guarantees.md#"), "{file}: {text}");
+    }
+}
+
+#[test]
+#[ignore = "long suite: it runs many worlds"]
+fn i08_worlds_with_two_way_routes_set_no_writer_back() {
+    keep_the_promises(TWO_WAY..TWO_WAY + 200);
+}
+
+#[test]
 #[ignore = "long suite: they need much CPU time"]
 fn the_slow_scenarios_keep_the_promises() {
     scenarios_pass("slow");
@@ -119,7 +135,7 @@ fn each_known_failure_still_fails() {
         assert!(
             text.lines().any(shows_it),
             "{name} no longer breaks the promise in its name. If the defect is corrected, move the \
-             file to scenarios/delivery or scenarios/changes, and remove its entry from \"Known \
+             file to scenarios/delivery, changes or two-way, and remove its entry from \"Known \
              failures\" in docs/src/guarantees.md. If not, save another world that shows it.\n{text}"
         );
     }
@@ -134,7 +150,7 @@ fn the_first_worlds_keep_the_promises() {
 #[test]
 #[ignore = "long suite: it runs many worlds"]
 fn worlds_with_both_directions_on_one_connection_keep_the_promises() {
-    keep_the_promises(TWO_WAY..TWO_WAY + 24);
+    keep_the_promises(WAY_BACK..WAY_BACK + 24);
 }
 
 #[test]

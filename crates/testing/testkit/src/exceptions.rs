@@ -39,6 +39,7 @@ pub enum Exception {
     RetainedAfterRedrive,
     RetainedAfterTakeover,
     RetainedRestoreInterrupted,
+    RetainedDuringRestore,
 
     DuplicateAfterLostConnection,
     DuplicateFromSource,
@@ -63,6 +64,10 @@ pub enum Exception {
     TrailAfterKill,
     TrailOnFullDisk,
     ConditionLate,
+
+    KnownTwoWayUnrecorded,
+    KnownTwoWayLateReplay,
+    KnownTwoWayRefused,
 }
 
 /// How often a judge has used each exception.

@@ -46,7 +46,7 @@ impl Bridge {
         None
     }
 
-    async fn reload_or_force(&mut self) -> ReloadAnswer {
+    pub(super) async fn reload_or_force(&mut self) -> ReloadAnswer {
         match self.try_reload(false).await {
             Ok(()) => ReloadAnswer::Applied,
             Err(ReloadError::Refused(_)) => {

@@ -15,7 +15,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, split};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use super::session::BrokerSession;
+use super::session::{BrokerSession, NO_LOCAL, RETAIN_AS_PUBLISHED};
 use super::{
     Arrival, BrokerRefusal, DEFAULT_WINDOW, OverlapCopies, SimBroker, Transfer, expiry_of,
     number_of,
@@ -27,6 +27,8 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// The broker takes no more messages from the session while this many bytes have not been written.
 const MUCH: usize = 16 * 1024;
 
+/// The client had no such subscription (MQTT 5 §3.11.3).
+const NO_SUBSCRIPTION_EXISTED: u8 = 0x11;
 /// Another client has taken the session over (MQTT 5 §4.13).
 const TAKEN_OVER: u8 = 0x8E;
 /// The connection ends because the client was silent for one and a half times its keep-alive.
@@ -40,6 +42,8 @@ struct SimClient {
     broker: Arc<SimBroker>,
     id: String,
     protocol: ProtocolLevel,
+    /// The options that each subscription gets from the bridge bit, as in Mosquitto.
+    implied_options: u8,
     number: u64,
     /// The answers, with the times at which they are sent.
     answers: VecDeque<(Instant, RawPacket)>,
@@ -62,9 +66,11 @@ pub(super) async fn serve(broker: Arc<SimBroker>, end: End) {
     let life = end.life;
     let (mut reader, mut writer) = split(end);
     let mut read = BytesMut::new();
+    let mut has_bridge_bit = false;
     let connect = timeout(TIMEOUT, async {
         loop {
             if let Ok(Some(frame)) = RawFrame::take(&mut read) {
+                has_bridge_bit = frame.body.starts_with(b"\0\x04MQTT\x84");
                 return RawPacket::decode(frame).ok();
             }
             match reader.read_buf(&mut read).await {
@@ -81,6 +87,9 @@ pub(super) async fn serve(broker: Arc<SimBroker>, end: End) {
         seconds => Duration::from_secs(seconds.into()) * 3 / 2,
     };
     let (mut client, wake) = SimClient::greet(broker, &connect, life);
+    if has_bridge_bit {
+        client.implied_options = NO_LOCAL | RETAIN_AS_PUBLISHED;
+    }
     let mut heard = Instant::now();
     let outcome = loop {
         if let Err(violation) = client.take(&mut read) {
@@ -141,7 +150,7 @@ impl SimClient {
             Some(session)
         });
         let session_present = kept.is_some();
-        let mut session = kept.unwrap_or_else(|| BrokerSession::new(connect.protocol));
+        let mut session = kept.unwrap_or_else(BrokerSession::new);
         let numbers = |pick: fn(&RawProperty) -> Option<u32>| connect.property(pick);
         session.expiry = match connect.protocol {
             ProtocolLevel::V5 => match numbers(|property| match property {
@@ -179,6 +188,7 @@ impl SimClient {
         state.record.processes.insert(number, (life, id.clone()));
         if !session_present {
             state.record.new_sessions.push(id.clone());
+            state.record.sessions_begun.push(Instant::now());
         }
         drop(state);
         broker.connected.notify_waiters();
@@ -191,6 +201,7 @@ impl SimClient {
             broker,
             id,
             protocol: connect.protocol,
+            implied_options: 0,
             number,
             answers: VecDeque::new(),
             out: BytesMut::new(),
@@ -285,18 +296,19 @@ impl SimClient {
                 RawPacket::Unsubscribe(unsubscribe) => {
                     let broker = Arc::clone(&self.broker);
                     let mut state = broker.state();
-                    if let Some(session) = state.sessions.get_mut(&self.id) {
-                        for filter in &unsubscribe.filters {
-                            session.filters.remove(filter);
-                        }
-                    }
+                    let mut session = state.sessions.get_mut(&self.id);
+                    let codes = unsubscribe.filters.iter().map(|filter| {
+                        let ended = session.as_mut().and_then(|it| it.filters.remove(filter));
+                        ended.map_or(NO_SUBSCRIPTION_EXISTED, |_| 0)
+                    });
+                    let codes = codes.collect();
                     self.note(format_args!(
                         "ends {:?} for {}",
                         unsubscribe.filters, self.id
                     ));
                     self.put(&RawPacket::UnsubAck(RawSubAck {
                         id: unsubscribe.id,
-                        codes: vec![0; unsubscribe.filters.len()],
+                        codes,
                         ..RawSubAck::default()
                     }));
                 }
@@ -382,7 +394,7 @@ impl SimClient {
             session.unreleased.insert(publish.id, later);
         }
         if taken && at_once {
-            state.retain(publish);
+            state.accept(publish, &self.id);
         }
         if let Some(BrokerRefusal::CodeThenClose(_)) = refusal {
             self.ending = Some(Ending::Closed);
@@ -401,7 +413,7 @@ impl SimClient {
         };
         if ack.kind == RawAckKind::PubRel {
             if let Some(Some(publish)) = session.unreleased.remove(&ack.id) {
-                state.retain(&publish);
+                state.accept(&publish, &self.id);
             }
             self.put(&RawPacket::Ack(RawAck::new(RawAckKind::PubComp, ack.id, 0)));
             return;
@@ -463,7 +475,7 @@ impl SimClient {
                 continue;
             }
             codes.push(options & 0x03);
-            let subscription = (*options, identifier);
+            let subscription = (options | self.implied_options, identifier);
             let known = session
                 .filters
                 .insert(filter.clone(), subscription)

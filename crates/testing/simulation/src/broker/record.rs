@@ -36,6 +36,8 @@ pub struct Record {
     pub processes: BTreeMap<u64, (u32, String)>,
     /// The client ids that got a new session, once for each time.
     pub new_sessions: Vec<String>,
+    /// When each of these sessions began.
+    pub sessions_begun: Vec<Instant>,
     /// When each connection ended, by its number.
     pub ended: BTreeMap<u64, Instant>,
     /// The messages that the broker has lost before a client acknowledged them, and the reason.
@@ -46,6 +48,24 @@ pub struct Record {
     pub silent: Vec<(Instant, String)>,
     /// When a client closed a working connection.
     pub left: Vec<(Instant, String)>,
+    /// The changes of the retained messages, in order.
+    pub retained: Vec<(Instant, RetainedChange)>,
+}
+
+/// A change of the retained messages of a broker.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum RetainedChange {
+    /// A topic has got a retained message, or has lost it.
+    Set {
+        /// The topic at this broker.
+        topic: String,
+        /// The number of the message; `None` for a deletion.
+        number: Option<u64>,
+        /// Whether a bridge has published it, and not the publisher of the plan.
+        by_bridge: bool,
+    },
+    /// The broker has restarted without its data.
+    Emptied,
 }
 
 impl Record {

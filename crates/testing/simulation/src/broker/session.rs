@@ -4,17 +4,19 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_testkit::ProtocolLevel;
 use bridge_testkit::codec::{RawAck, RawAckKind, RawPacket, RawProperty, RawPublish};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use super::{LossCause, OverlapCopies, Policy, Record, matches, number_of};
 
+/// Options of a subscription (MQTT 5 §3.8.3.1).
+pub(super) const NO_LOCAL: u8 = 0x04;
+pub(super) const RETAIN_AS_PUBLISHED: u8 = 0x08;
+
 /// The state that a broker keeps for a client.
 #[derive(Debug)]
 pub(super) struct BrokerSession {
-    pub(super) protocol: ProtocolLevel,
     /// The options and the identifier of each subscription.
     pub(super) filters: BTreeMap<String, (u8, Option<u32>)>,
     /// Messages that were not sent yet, with the time since which they wait.
@@ -52,9 +54,8 @@ enum InFlightStage {
 }
 
 impl BrokerSession {
-    pub(super) fn new(protocol: ProtocolLevel) -> Self {
+    pub(super) fn new() -> Self {
         Self {
-            protocol,
             filters: BTreeMap::new(),
             waiting: VecDeque::new(),
             open: VecDeque::new(),
@@ -102,16 +103,20 @@ impl BrokerSession {
         }
     }
 
-    /// Adds a message to the session if a subscription matches. Returns whether one does.
+    /// Adds a message to the session if a subscription matches. Returns whether one does. If the
+    /// message `is_own`, the client of this session has published it.
     pub(super) fn offer(
         &mut self,
         publish: &RawPublish,
+        is_own: bool,
         policy: &Policy,
         now: Instant,
         record: &mut Record,
     ) -> bool {
         let filters = self.filters.iter();
-        let fitting = filters.filter(|(filter, _)| matches(filter, &publish.topic));
+        let fitting = filters.filter(|(filter, (options, _))| {
+            matches(filter, &publish.topic) && !(is_own && options & NO_LOCAL != 0)
+        });
         let fitting: Vec<_> = fitting.map(|(_, subscription)| *subscription).collect();
         let per_copy = match policy.overlap {
             OverlapCopies::Unmarked | OverlapCopies::One => usize::MAX,
@@ -148,8 +153,7 @@ impl BrokerSession {
             }
             return;
         }
-        // Retain as published (MQTT 5 §3.8.3.1).
-        let retain = publish.retain && self.protocol == ProtocolLevel::V5 && options & 0x08 != 0;
+        let retain = publish.retain && options & RETAIN_AS_PUBLISHED != 0;
         let qos = publish.qos.min(options & 0x03);
         if qos == 0 && self.connection.is_none() {
             if let Some(number) = number {

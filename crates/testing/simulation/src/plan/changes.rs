@@ -132,6 +132,7 @@ impl Plan {
             messages: draw.messages_at(times),
             faults,
             way_back: None,
+            two_way: None,
             server: None,
             changes: Some(ChangeSetup {
                 first,

@@ -159,6 +159,7 @@ impl Plan {
             messages: (0..count).map(message).collect(),
             faults,
             way_back: None,
+            two_way: None,
             changes: None,
             server: None,
             meters: None,

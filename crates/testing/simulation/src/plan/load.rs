@@ -230,6 +230,7 @@ impl Bottleneck {
             meters: None,
             group: None,
             way_back: None,
+            two_way: None,
             server: None,
             changes: None,
             shared,

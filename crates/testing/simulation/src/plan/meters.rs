@@ -18,7 +18,7 @@ use bridge_testkit::readings::{SparkplugNode, decimal};
 use bridge_testkit::{RawPublish, SeededRng};
 use serde::{Deserialize, Serialize};
 
-use super::{BEFORE, BINDINGS, Bottleneck, Draw, Fault, Plan, SOURCE, TWO_WAY, Trouble};
+use super::{BEFORE, BINDINGS, Bottleneck, Draw, Fault, Plan, SOURCE, Trouble, WAY_BACK};
 use crate::clock::BEGINNING;
 use crate::network::Link;
 
@@ -71,8 +71,8 @@ impl Plan {
         use MeterJob::{Forward, Increase, Level, Limit, Silence, Sparkplug, Sums};
         let mut draw = Draw(SeededRng::new(seed));
         let is_ordinary = |seed: &u64| Bottleneck::of(*seed).is_none() && seed % 32 != 18;
-        let ordinary = (seed % TWO_WAY..u64::MAX).find(is_ordinary);
-        let mut plan = Self::of(ordinary.unwrap_or_default() % TWO_WAY);
+        let ordinary = (seed % WAY_BACK..u64::MAX).find(is_ordinary);
+        let mut plan = Self::of(ordinary.unwrap_or_default() % WAY_BACK);
         // Replicas need an exclusive source and a shared queue for these steps.
         (plan.seed, plan.pair, plan.ephemeral) = (seed, plan.shared, false);
         (plan.disk_budget, plan.max_packet_size) = (None, None);

@@ -185,11 +185,13 @@ pub(super) mod messages {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::{BATCHING, CHANGING, GROUPING, METERING, STEPPING, TWO_WAY};
+    use crate::plan::{BATCHING, CHANGING, GROUPING, METERING, STEPPING, TWO_WAY, WAY_BACK};
 
     #[test]
     fn every_kind_of_world_can_be_kept_as_a_scenario() {
-        for first in [0, TWO_WAY, CHANGING, BATCHING, STEPPING, METERING, GROUPING] {
+        for first in [
+            0, WAY_BACK, CHANGING, BATCHING, STEPPING, METERING, GROUPING, TWO_WAY,
+        ] {
             for plan in (first..first + 24).map(Plan::of) {
                 let read = Plan::from_scenario(&plan.to_scenario()).unwrap();
                 assert_eq!(read.messages, plan.messages, "seed {}", plan.seed);

@@ -58,7 +58,7 @@ impl Plan {
     pub(super) fn with_server(seed: u64) -> Self {
         let mut draw = Draw(SeededRng::new(seed));
         // The settings of the source and of the store are those of an ordinary world.
-        let mut plan = Self::of(seed % BATCHING / 8 * 8 % super::TWO_WAY);
+        let mut plan = Self::of(seed % BATCHING / 8 * 8 % super::WAY_BACK);
         let keeps_up = seed.is_multiple_of(16);
         let batch = BatchLimits {
             max_messages: draw.pick(&[2, 20, 1_000]),

@@ -10,7 +10,7 @@ use bridge_runtime::{OnFull, RouteSpec, StepSpec};
 use bridge_steps::{Filter, OnChange, OnChangeSettings, Split};
 use bridge_testkit::SeededRng;
 
-use super::{BINDINGS, Bottleneck, Draw, Fault, Plan, TWO_WAY, Trouble};
+use super::{BINDINGS, Bottleneck, Draw, Fault, Plan, Trouble, WAY_BACK};
 
 /// The first seed of these worlds.
 pub const STEPPING: u64 = 4_000_000_000;
@@ -25,8 +25,8 @@ impl Plan {
     /// An ordinary world in which no policy drops messages, and values repeat and return.
     pub(super) fn with_steps(seed: u64) -> Self {
         let mut draw = Draw(SeededRng::new(seed));
-        let mut ordinary = (seed % TWO_WAY..).filter(|seed| Bottleneck::of(*seed).is_none());
-        let mut plan = Self::of(ordinary.next().unwrap_or_default() % TWO_WAY);
+        let mut ordinary = (seed % WAY_BACK..).filter(|seed| Bottleneck::of(*seed).is_none());
+        let mut plan = Self::of(ordinary.next().unwrap_or_default() % WAY_BACK);
         (plan.seed, plan.has_steps, plan.disk_budget) = (seed, true, None);
         for binding in &mut plan.bindings {
             (binding.on_full, binding.max_dead_letters) = (OnFull::Backpressure, 10_000);

@@ -1,4 +1,4 @@
-//! Two-way worlds: a route leads from a destination back to the source. So the sessions to both
+//! Worlds with a way back: a route leads from a destination back to the source. So the sessions to both
 //! brokers read and write on one connection.
 
 use std::time::Duration;
@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{Binding, Draw, Plan, SOURCE};
 
-/// The seed `TWO_WAY + n` gives the world of the seed `n` with a way back.
-pub const TWO_WAY: u64 = 1_000_000_000;
+/// The seed `WAY_BACK + n` gives the world of the seed `n` with a way back.
+pub const WAY_BACK: u64 = 1_000_000_000;
 /// The name of the route back, and of its binding.
 pub const BACK: &str = "back";
 /// The number of its first message.
