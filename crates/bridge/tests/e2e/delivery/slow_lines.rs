@@ -57,7 +57,7 @@ async fn after_a_pause_and_a_restart_only_the_newest_picture_crosses_the_line() 
     let line = Proxy::start(cloud.port()).await;
     let mut bridge = gateway(&plant, &line, "{ keep: newest }").await;
     let mut receiver = subscriber(cloud.port()).await;
-    bridge.run("pause pictures/out").await;
+    bridge.run("bindings pause pictures/out").await;
     publish(plant.port(), pictures(40)).await;
     bridge
         .until_metric("bridge_dropped_total", &[("policy", "replaced")], 39)
@@ -67,7 +67,7 @@ async fn after_a_pause_and_a_restart_only_the_newest_picture_crosses_the_line() 
         &["a newer message has replaced it"],
     );
     bridge.restart().await;
-    bridge.run("resume pictures/out").await;
+    bridge.run("bindings resume pictures/out").await;
 
     assert_eq!(receiver.recv(TIMEOUT).await.unwrap().payload[0], 40);
 }
