@@ -52,7 +52,13 @@ impl BrokerOrder {
     pub(crate) fn set_wanted(&mut self, wanted: &DesiredSubscriptions) {
         self.marks |= !wanted.ordered.is_empty();
         let all = wanted.subscriptions.iter().filter(|_| self.marks);
-        self.two_way = all.map(|it| (&it.filter, wanted.is_two_way(it))).collect();
+        let all = all.map(|it| (&it.filter, wanted.is_two_way(it)));
+        // The broker may still have the subscription of a retired route.
+        let retired = wanted.retired.iter().filter(|_| self.marks);
+        let retired = retired
+            .filter(|it| self.two_way.overlapping(it).contains(&true))
+            .map(|it| (it, true));
+        self.two_way = all.chain(retired).collect();
         self.ordered = wanted.ordered.iter().map(|filter| (filter, ())).collect();
         self.bindings = Arc::clone(&wanted.ordered_bindings);
         self.forget_payloads();
