@@ -102,7 +102,11 @@ impl Judge<'_> {
         let soon = HEALTHY + self.plan.longest_sync * 3;
         for (at, metrics) in bridge.samples() {
             let ledger = BindingLedger::of(metrics, self.binding.route, self.binding.name);
-            let safe = ledger.delivered + ledger.queued + ledger.deferred + ledger.dead_letters;
+            // A message of QoS 0 has left the bridge before the ledger counts it as delivered.
+            let is_qos_0 = self.binding.qos.is_none() && self.plan.messages[0].1.qos == 0;
+            let arrived = self.arrivals.iter().filter(|it| is_qos_0 && it.at <= *at);
+            let delivered = ledger.delivered.max(arrived.count() as u64);
+            let safe = delivered + ledger.queued + ledger.deferred + ledger.dead_letters;
             let sent = self.histories.values().filter_map(|one| one.sent_once);
             let due = sent.filter(|sent| *sent + soon < *at).count() as u64;
             if safe < due {

@@ -123,10 +123,12 @@ impl BrokerSide {
         arrivals.filter(move |it| it.retain && it.topic == self.topic && it.number == number)
     }
 
-    /// Whether this broker has refused the last copy of `number` before the time `until`.
+    /// Whether this broker lacked `number` at the time `until`, and had refused a message of the topic.
     fn has_refused(&self, number: Option<u64>, until: Instant) -> bool {
-        let last = self.arrivals_of(number).filter(|it| it.at <= until).last();
-        last.is_some_and(|it| it.refusal.is_some())
+        let arrivals = self.record.arrivals.iter();
+        let mut arrivals = arrivals.filter(|it| it.topic == self.topic && it.at <= until);
+        let is_accepted = |it: &Arrival| it.number == number && it.refusal.is_none();
+        (arrivals.clone().any(|it| it.refusal.is_some())) && !arrivals.any(is_accepted)
     }
 
     /// Whether the bridge has had a reason for a restore at this broker.
@@ -274,6 +276,22 @@ impl TopicJudge<'_> {
         })
     }
 
+    /// The excuse if the bridge has replaced the writer's message `number` with an older one that was
+    /// already on its way. It does not forward a message that it is about to replace.
+    fn excuse_for_replacing(&self, number: u64) -> Option<Exception> {
+        let changes = self.writer.record.retained.iter();
+        let writes = changes.filter_map(|(at, change)| match change {
+            RetainedChange::Set { topic, number, .. } if *topic == self.writer.topic => {
+                Some((*at, *number))
+            }
+            _ => None,
+        });
+        let mut writes = writes.skip_while(|(_, other)| *other != Some(number));
+        let (write, next) = writes.next().zip(writes.next())?;
+        let is_older = next.1.is_some_and(|other| other < number);
+        self.excuse_for_set_back(write, next).filter(|_| is_older)
+    }
+
     /// Whether the replays of the other broker look like live messages.
     fn replays_look_live(&self) -> bool {
         let protocol = match self.other.host {
@@ -319,9 +337,12 @@ impl TopicJudge<'_> {
             .filter(|_| writer.retained != other.retained)?;
         let missed = self.excuse_for_missed_deletion(written..Instant::now());
         let is_unnoticed = self.has_missed_a_loss(written);
+        let mut losses = writer.emptied().filter(|at| *at >= written);
+        let was_refused = losses.any(|at| other.has_refused(truth, at));
         let excuse = consequence
             .or(missed.filter(|_| truth.is_none()))
-            .or(is_unnoticed.then_some(Exception::RetainedRestoreInterrupted));
+            .or(is_unnoticed.then_some(Exception::RetainedRestoreInterrupted))
+            .or(was_refused.then_some(Exception::KnownTwoWayRefused));
         let seen = format!(
             "{} ends with {:?} at {}, but with {:?} at {}",
             writer.topic, writer.retained, writer.host, other.retained, other.host
@@ -362,7 +383,8 @@ impl TopicJudge<'_> {
                     "{number} was acknowledged, but has not reached {}",
                     self.other.host
                 );
-                findings.push(Finding::new("I07", seen));
+                let excuse = self.excuse_for_replacing(number);
+                findings.push(Finding::new("I07", seen).unless(excuse));
             }
             if !message.retain && has_got(&self.writer) {
                 let seen = format!("{number} has come back to {}", self.writer.host);
