@@ -120,6 +120,11 @@ impl DiskFile for SimFile {
     }
 
     fn allocate(&self, len: u64) -> io::Result<()> {
+        // A deleted file stays in memory. A journal on a full disk tries this many thousand times.
+        if len > self.len()?.saturating_add(self.sim()?.room()) {
+            self.write_at(&[], 0)?;
+            return Err(io::ErrorKind::StorageFull.into());
+        }
         self.write_at(&vec![0; len as usize], 0)
     }
 }
