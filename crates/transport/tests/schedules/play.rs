@@ -65,8 +65,9 @@ struct Plan {
 impl Plan {
     fn draw(chance: &mut ScheduleRng) -> Self {
         let exact = chance.percent(50);
-        // The messages are larger than all buffers between client and broker.
-        let bulky = chance.percent(4);
+        // The messages are larger than all buffers between client and broker. Only then is it no accident
+        // that a connection ends before a message is written.
+        let bulky = chance.percent(25);
         let count = if bulky { 12 } else { chance.between(5, 30) };
         let messages = (0..count)
             .map(|_| {
@@ -344,7 +345,9 @@ fn reckon(
     // A client may have ended the connection in the middle of a message because of a timeout: the
     // broker had stopped reading or had ignored a message.
     let by_the_client = connections_lost.saturating_sub(mood.leaves() as u64);
-    let cut_short = mood.stalls() + usize::try_from(by_the_client).unwrap();
+    // A bulky message may also be half written when the broker leaves.
+    let by_the_broker = if plan.bulky { mood.leaves() } else { 0 };
+    let cut_short = mood.stalls() + usize::try_from(by_the_client).unwrap() + by_the_broker;
     assert!(
         !plan.exact || tally.lost <= cut_short,
         "{} were not sent, and the writer is not sure; {cut_short} may have been cut short",
