@@ -7,7 +7,7 @@ faults:
 - {"at":"199ms","lasts":"313.889s","trouble":"Kill"}
 - {"at":"4.47s","lasts":"166.072s","trouble":{"Ungranted":false}}
 - {"at":"10.684s","lasts":"982.898s","trouble":"DiskFull"}
-- {"at":"314.117s","lasts":"1662.226s","trouble":{"PowerCut":false}}
+- {"at":"314.150s","lasts":"1662.226s","trouble":{"PowerCut":false}}
 has_steps: false
 links: {}
 longest_sync: "20ms"
