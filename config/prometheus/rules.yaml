@@ -122,6 +122,13 @@ groups:
           summary: "Devices that send to {{ $labels.instance }} have a wrong clock"
           runbook: alerts.md#bridgewrongclock
 
+      - alert: BridgeRetainedRecordsFull
+        expr: sum without (type, severity) (bridge_conditions{type="retained_records_full"}) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} has more retained topics than its memory budget has room for"
+          runbook: alerts.md#bridgeretainedrecordsfull
+
       - alert: BridgeMessagesDropped
         expr: >-
           bridge_dropped_total{policy!~"skipped|replaced"} > 0 unless (

@@ -278,6 +278,20 @@ tests:
               summary: telemetry/cloud of a:9090 cannot keep refused messages as dead letters
               runbook: alerts.md#bridgedeadlettersfull
 
+  - name: BridgeRetainedRecordsFull
+    interval: 1m
+    input_series:
+      - { series: 'bridge_conditions{job="bridge", instance="a:9090", type="retained_records_full", severity="warning"}', values: 0x5 1x10 }
+    alert_rule_test:
+      - { alertname: BridgeRetainedRecordsFull, eval_time: 3m }
+      - alertname: BridgeRetainedRecordsFull
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { severity: ticket, job: bridge, instance: "a:9090" }
+            exp_annotations:
+              summary: "a:9090 has more retained topics than its memory budget has room for"
+              runbook: alerts.md#bridgeretainedrecordsfull
+
   - name: BridgeWrongClock
     interval: 1m
     input_series:

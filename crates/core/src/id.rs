@@ -173,6 +173,11 @@ impl QueueId {
         })
     }
 
+    /// The id of the session in a key; `None` if it is only `route/binding`.
+    pub fn session_of(key: &BindingKey) -> Option<&str> {
+        key.binding.as_str().split('@').nth(1)
+    }
+
     /// The id of the binding in a key of either form.
     pub fn binding_of(key: &BindingKey) -> BindingKey {
         Self::of(key).map_or_else(|| key.clone(), |id| id.binding)

@@ -66,6 +66,11 @@ pub use plugin_settings::PluginSettings;
 pub use reason::{Reason, ReasonCode, Refusal};
 pub use receipt::{AckRun, Acknowledge, AcknowledgeMany, Receipt};
 pub use replicas::{PeerPage, PeerQueues, PeerReplica, Replicas};
+pub use retained::record::{
+    OfferState, PayloadDigest, RecordSequence, RetainedKey, RetainedOrigin, RetainedRecord,
+    TwoWayState, digest_of, short_digest_of,
+};
+pub use retained::records::{RetainedEntry, RetainedRecords, RetainedUsage, UnsavedRecords};
 pub use retained::{FetchPurpose, RetainedError, RetainedReplay, RetainedRequest};
 pub use seq_map::SeqMap;
 pub use sink::answers::{Answers, Confirmation, Reply, SendResult};
@@ -87,7 +92,7 @@ pub use store::selector::DeadLetterSelector;
 pub use store::{
     BoxFuture, DeadLetterInfo, DeferInfo, DeliveryStore, MessageStage, Move, MoveResult,
     OriginalRef, Placement, PutTarget, Quantity, QueueOwnership, ReadFrom, ReadLimit,
-    RedriveOrigin, RetainedTimes, Store, StoreError, StoreFuture, StoreResources, StoreRoom,
+    RedriveOrigin, RetainedStore, Store, StoreError, StoreFuture, StoreResources, StoreRoom,
     StoreUsage, StoredEntry, StoredMessage, View,
 };
 pub use template::{

@@ -4,6 +4,8 @@
 const MIB: u64 = 1 << 20;
 /// The bytes of one message at one binding in the index of a store.
 const INDEX_ENTRY_BYTES: u64 = 32;
+/// The most records of retained topics with any budget. This limits their file and the time to read it.
+const MAX_RETAINED_RECORDS: u64 = 1_000_000;
 
 /// How much memory the bridge may use for everything that grows. All shares are in bytes.
 ///
@@ -19,6 +21,8 @@ pub struct MemoryBudget {
 impl MemoryBudget {
     /// The smallest budget in bytes.
     pub const MIN: u64 = 64 * MIB;
+    /// The bytes of one record of a retained topic, with its place in the table.
+    pub const RETAINED_RECORD_BYTES: u64 = 80;
 
     /// A budget of `bytes`, or of [`Self::MIN`] if that is more.
     pub const fn new(bytes: u64) -> Self {
@@ -73,9 +77,10 @@ impl MemoryBudget {
         self.share(12).min(self.cache_limit)
     }
 
-    /// For the times of the retained messages that the destinations have.
-    pub fn retained_topics(self) -> u64 {
-        self.share(4).min(self.cache_limit / 100)
+    /// How many records of retained topics the bridge may have. What they use is taken from the index.
+    pub fn retained_records(self) -> u64 {
+        let bytes = self.share(32).min(self.cache_limit / 50);
+        (bytes / Self::RETAINED_RECORD_BYTES).clamp(1, MAX_RETAINED_RECORDS)
     }
 
     /// For what all steps remember.
@@ -125,10 +130,11 @@ mod tests {
     fn i34_the_shares_fit_into_every_budget_and_the_buffers_do_not_grow_with_a_large_one() {
         for budget in [0, 128 * MIB, 1 << 30, 1 << 40].map(MemoryBudget::new) {
             let buffers = budget.sources() + budget.bindings();
-            let tables = budget.waiting_topics() + budget.retained_topics() + budget.step_state();
+            let tables = budget.waiting_topics() + budget.step_state();
             let index = budget.index_entries() * INDEX_ENTRY_BYTES;
             let reserves = budget.source_reserve() + budget.trail() + budget.archive();
             assert!(buffers + reserves + tables + index < budget.bytes());
+            assert!(budget.retained_records() * MemoryBudget::RETAINED_RECORD_BYTES < index);
             assert!(buffers <= 72 * MIB);
         }
     }

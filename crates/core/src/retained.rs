@@ -1,9 +1,12 @@
 //! Retained messages that a source sends because the bridge has subscribed: replays.
 
+pub(crate) mod record;
+pub(crate) mod records;
+
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::{BindingKey, QoS, TopicFilter};
+use crate::{BindingKey, QoS, Timestamp, TopicFilter};
 
 /// Marks a [`Delivery`](crate::Delivery) that is not new: the broker has sent it from its retained
 /// messages.
@@ -14,6 +17,19 @@ pub struct RetainedReplay {
     pub bindings: Option<Arc<[BindingKey]>>,
     /// The QoS to forward the retained message with. The source may have sent it with a lower one.
     pub qos: QoS,
+    /// See [`RetainedRequest::written_since`].
+    pub written_since: Option<Timestamp>,
+}
+
+impl RetainedReplay {
+    /// A replay for these bindings, without `written_since`.
+    pub const fn new(bindings: Option<Arc<[BindingKey]>>, qos: QoS) -> Self {
+        Self {
+            bindings,
+            qos,
+            written_since: None,
+        }
+    }
 }
 
 /// Asks a source to send its retained messages again.
@@ -26,6 +42,8 @@ pub struct RetainedRequest {
     /// A filter is left out if the source has begun to send its retained messages to all bindings
     /// at this time of the monotonic clock or later.
     pub unless_sent_since: Option<Duration>,
+    /// A binding needs a message only if it has written its topic at this time or later.
+    pub written_since: Option<Timestamp>,
     /// Why the retained messages are needed.
     pub purpose: FetchPurpose,
 }

@@ -140,6 +140,17 @@ pub trait Sink: Send + Sync + fmt::Debug {
         true
     }
 
+    /// How often the destination saves its retained messages, if it does not save each one at once.
+    fn save_interval(&self) -> Option<Duration> {
+        None
+    }
+
+    /// The monotonic time of the last data on the latest lost connection. The destination may have crashed
+    /// then. The value changes before the link is up again.
+    fn cut_off_at(&self) -> Option<Duration> {
+        None
+    }
+
     /// Completes when the link differs from `seen`, and returns the new one.
     fn changed(&self, seen: LinkState) -> BoxFuture<'_, LinkState>;
 

@@ -10,8 +10,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::{
-    BindingKey, DeadLetterSelector, EventTime, Message, MessageId, Name, Reason, Seq, StepId,
-    Timestamp, Topic,
+    BindingKey, DeadLetterSelector, EventTime, Message, MessageId, Name, Reason, RetainedRecords,
+    Seq, StepId, Timestamp, Topic,
 };
 
 /// A future behind a pointer, so that the contracts can be used as trait objects.
@@ -86,8 +86,8 @@ pub trait DeliveryStore: Send + Sync + fmt::Debug {
     /// Completes when all earlier calls are durable, including [`DeliveryStore::settle`].
     fn flush(&self) -> StoreFuture<()>;
 
-    /// The times of the retained messages, for a store that remembers them.
-    fn retained_times(&self) -> &dyn RetainedTimes {
+    /// The records of the retained topics, for a store that keeps them.
+    fn retained_store(&self) -> &dyn RetainedStore {
         &()
     }
 
@@ -102,18 +102,24 @@ pub trait DeliveryStore: Send + Sync + fmt::Debug {
     }
 }
 
-/// Remembers when the retained message of each topic was received, so that no older message
-/// replaces it. The defaults remember nothing.
-pub trait RetainedTimes: Send + Sync {
-    /// The destination of `binding` has retained the message that was received at `received`, under
-    /// `topic`. The store remembers this, so that neither a redrive nor another replica replaces it
-    /// with an older message (I08). The source may be acknowledged when the result completes;
+/// Keeps the [`RetainedRecords`], so that no older retained message replaces a newer one. The defaults
+/// keep nothing.
+pub trait RetainedStore: Send + Sync {
+    /// The records that the store reads and writes.
+    fn records(&self) -> Option<&Arc<RetainedRecords>> {
+        None
+    }
+
+    /// The destination of `binding` has retained, at the time `now`, the message that was received at
+    /// `received`, under `topic`. The store records this if a redrive or another replica could replace
+    /// it with an older message (I08). The source may be acknowledged when the result completes;
     /// `None` means at once.
     fn retained(
         &self,
         _binding: &BindingKey,
         _topic: &Topic,
         _received: Timestamp,
+        _now: Timestamp,
     ) -> Option<StoreFuture<()>> {
         None
     }
@@ -126,7 +132,7 @@ pub trait RetainedTimes: Send + Sync {
     }
 
     /// Asks the database whether the topic has a newer retained message, after
-    /// [`RetainedTimes::has_newer`] has said no. Returns `None` if that answer is certain, because
+    /// [`RetainedStore::has_newer`] has said no. Returns `None` if that answer is certain, because
     /// the store has forgotten no newer retained message.
     fn look_up_newer(
         &self,
@@ -138,7 +144,7 @@ pub trait RetainedTimes: Send + Sync {
     }
 }
 
-impl RetainedTimes for () {}
+impl RetainedStore for () {}
 
 /// Which replica sends the messages of a binding. The defaults are for a store of one process.
 pub trait QueueOwnership: Send + Sync {

@@ -282,6 +282,14 @@ impl FolderLayout {
     }
 
     pub(crate) fn retained(&self) -> PathBuf {
+        self.root.join("retained-records")
+    }
+
+    pub(crate) fn retained_draft(&self) -> PathBuf {
+        self.retained().with_extension("draft")
+    }
+
+    pub(crate) fn retained_of_0_2(&self) -> PathBuf {
         self.root.join("retained")
     }
 

@@ -8,8 +8,9 @@ use std::time::Duration;
 
 use bridge_core::{
     BindingKey, DeadLetterSelector, DeliveryStore, MessageId, Move, MoveResult, Name, Placement,
-    PutTarget, Quantity, ReadFrom, ReadLimit, Reason, RetainedTimes, Seq, Store, StoreError,
-    StoreFuture, StoreResources, StoreUsage, StoredEntry, StoredMessage, Timestamp, Topic, View,
+    PutTarget, Quantity, ReadFrom, ReadLimit, Reason, RetainedKey, RetainedRecords, RetainedStore,
+    Seq, Store, StoreError, StoreFuture, StoreResources, StoreUsage, StoredEntry, StoredMessage,
+    Timestamp, Topic, View,
 };
 use futures_channel::oneshot;
 use parking_lot::Mutex;
@@ -25,7 +26,7 @@ use crate::options::{JournalOptions, OpenError, io_error};
 use crate::read::{JournalReader, ReadJob, ReadSelection, ReaderJob};
 use crate::shared::{
     DelayedPuts, JournalShared, JournalState, JournalStats, MoveKind, PutRequest, PutSlot,
-    Responder, WriteRequest,
+    Responder, WriteRequest, retained,
 };
 use crate::write::JournalWriter;
 use crate::write::pipeline::WritePipeline;
@@ -416,7 +417,7 @@ impl DeliveryStore for Journal {
         answered(result)
     }
 
-    fn retained_times(&self) -> &dyn RetainedTimes {
+    fn retained_store(&self) -> &dyn RetainedStore {
         self
     }
 
@@ -425,12 +426,17 @@ impl DeliveryStore for Journal {
     }
 }
 
-impl RetainedTimes for Journal {
+impl RetainedStore for Journal {
+    fn records(&self) -> Option<&Arc<RetainedRecords>> {
+        Some(&self.shared.retained)
+    }
+
     fn retained(
         &self,
         binding: &BindingKey,
         topic: &Topic,
         received: Timestamp,
+        now: Timestamp,
     ) -> Option<StoreFuture<()>> {
         let mut state = self.shared.lock();
         let usage = Self::usage_of(&mut state, binding);
@@ -440,9 +446,9 @@ impl RetainedTimes for Journal {
             || state.index.has_entries()
             || self.shared.options.keeps_retained_times
         {
-            state.retained.record(binding, topic, received);
             drop(state);
-            self.shared.wake();
+            let key = RetainedKey::of_queue(binding, topic);
+            self.shared.retained.note(key, received, now);
         }
         None
     }
@@ -451,8 +457,12 @@ impl RetainedTimes for Journal {
         // Only a redriven or resent message can be out of order. Other messages are not compared by
         // time, because the clock may have been set back.
         message.cause.is_some() && {
-            let state = self.shared.lock();
-            state.retained.has_newer(binding, topic, message.received)
+            let (records, key) = (&self.shared.retained, RetainedKey::of_queue(binding, topic));
+            let key = match records.received(key) {
+                Some(_) => key,
+                None => retained::key_of_0_2(binding, topic),
+            };
+            records.has_newer(key, message.received)
         }
     }
 }

@@ -4,6 +4,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use bridge_core::MemoryBudget;
+
 /// The limits of a journal. The defaults suit both a small edge device and a server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct JournalOptions {
@@ -27,6 +29,8 @@ pub struct JournalOptions {
     /// Whether the time of each retained message is kept also while the journal has no messages. A
     /// resend from the archive needs these times (I08).
     pub keeps_retained_times: bool,
+    /// The most records of retained topics; see [`MemoryBudget::retained_records`].
+    pub retained_records: u64,
 }
 
 impl Default for JournalOptions {
@@ -42,6 +46,7 @@ impl Default for JournalOptions {
             reserve_bytes: 1 << 20,
             slack_bytes: 32 << 20,
             keeps_retained_times: false,
+            retained_records: MemoryBudget::default().retained_records(),
         }
     }
 }

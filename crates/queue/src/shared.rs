@@ -4,14 +4,14 @@
 pub(crate) mod retained;
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 use std::task::{Wake, Waker};
 use std::thread::{self, Thread};
 use std::time::Duration;
 
 use bridge_core::{
-    DeadLetterInfo, DeferInfo, MessageId, MoveResult, Name, Placement, Quantity, Seq, StoreError,
-    StoredMessage, Timestamp,
+    DeadLetterInfo, DeferInfo, MessageId, MoveResult, Name, Placement, Quantity, RetainedRecords,
+    Seq, StoreError, StoredMessage, Timestamp,
 };
 use futures_channel::oneshot;
 use parking_lot::{Mutex, MutexGuard};
@@ -19,7 +19,6 @@ use parking_lot::{Mutex, MutexGuard};
 use crate::disk::{FileSystem, FolderLayout};
 use crate::index::{JournalIndex, SlotId};
 use crate::options::JournalOptions;
-use crate::shared::retained::RetainedTimes;
 
 /// The pause before settles are written again after a failure.
 const SETTLE_RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -105,7 +104,6 @@ pub(crate) struct DelayedPuts {
 #[derive(Debug)]
 pub(crate) struct JournalState {
     pub(crate) index: JournalIndex,
-    pub(crate) retained: RetainedTimes,
     pub(crate) requests: VecDeque<WriteRequest>,
     /// The callers of `scrub` that the writer does not know yet.
     pub(crate) scrubs: Vec<Responder<Vec<String>>>,
@@ -159,6 +157,9 @@ pub(crate) struct JournalShared {
     pub(crate) on_full: OnceLock<Waker>,
     /// See [`crate::Journal::call_when_idle`].
     pub(crate) on_idle: OnceLock<fn()>,
+    pub(crate) retained: Arc<RetainedRecords>,
+    /// The end of the last entry in the file of these records, if that file can be continued.
+    pub(crate) retained_end: Option<u64>,
     pub(crate) disk: Arc<dyn FileSystem>,
     pub(crate) layout: FolderLayout,
     pub(crate) options: JournalOptions,
@@ -171,10 +172,12 @@ impl JournalShared {
         layout: FolderLayout,
         options: JournalOptions,
     ) -> Self {
+        let retained = Arc::new(RetainedRecords::new(options.retained_records));
         Self {
+            retained_end: retained::load(&*disk, &layout, &retained),
+            retained,
             state: Mutex::new(JournalState {
                 index,
-                retained: RetainedTimes::read(&*disk, &layout),
                 requests: VecDeque::new(),
                 scrubs: Vec::new(),
                 put_delays: BTreeMap::new(),
@@ -226,6 +229,17 @@ impl JournalShared {
     pub(crate) fn wake_reader(&self) {
         if let Some(reader) = self.reader.get() {
             reader.wake_by_ref();
+        }
+    }
+}
+
+/// Wakes the writer of a journal, as long as the journal exists.
+pub(crate) struct JournalWaker(pub(crate) Weak<JournalShared>);
+
+impl Wake for JournalWaker {
+    fn wake(self: Arc<Self>) {
+        if let Some(shared) = self.0.upgrade() {
+            JournalShared::wake(&shared);
         }
     }
 }

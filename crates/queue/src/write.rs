@@ -16,7 +16,7 @@ use crate::index::space::JournalBudget;
 use crate::options::JournalOptions;
 use crate::read::fetch::FrameFetcher;
 use crate::shared::retained::RetainedFile;
-use crate::shared::{DelayedPuts, IDLE_AFTER, JournalShared, Settles, WriteRequest};
+use crate::shared::{DelayedPuts, IDLE_AFTER, JournalShared, JournalWaker, Settles, WriteRequest};
 use crate::write::active::{ActiveSegment, AppendResult};
 use crate::write::background::BackgroundWork;
 use crate::write::batch::WriteBatch;
@@ -102,7 +102,11 @@ impl JournalWriter {
             shared.layout.reserve(),
             shared.options.reserve_bytes,
         );
+        let waker = Arc::new(JournalWaker(Arc::downgrade(&shared)));
+        shared.retained.attach(waker.into(), false);
+        shared.retained.mark_loaded();
         let mut writer = Self {
+            retained: RetainedFile::open(&shared),
             fetcher: FrameFetcher::new(shared.disk.clone(), shared.layout.clone()),
             options: shared.options,
             budget: None,
@@ -114,7 +118,6 @@ impl JournalWriter {
             reserve,
             compaction: Compaction::new(),
             background: BackgroundWork::default(),
-            retained: RetainedFile::default(),
             now: Duration::ZERO,
             buffers: Vec::new(),
             idle_at: None,
@@ -154,8 +157,12 @@ impl JournalWriter {
             self.complete_batch(batch, appended);
         }
         let (closing, settles_due) = self.take_requests();
-        // Write the times of retained messages before the settles of the same messages.
-        self.retained.update(&self.shared, now, closing);
+        // Write the records of retained messages before the settles of the same messages.
+        let stores = self
+            .work
+            .iter()
+            .any(|it| matches!(it, WriteRequest::Put(_)));
+        self.retained.update(&self.shared, now, closing, stores);
         let stages = self.pipeline.lock();
         let (idle, broken) = (stages.is_idle(), stages.is_broken());
         drop(stages);
@@ -203,7 +210,7 @@ impl JournalWriter {
     }
 
     /// The time at which delayed puts, pending settles, a retry of compaction or the sync of the
-    /// retained times are due.
+    /// retained records are due.
     fn due_at(&self) -> Option<Duration> {
         let mut state = self.shared.lock();
         let settles = state.settles_due_at(&self.options, self.now);
@@ -396,5 +403,6 @@ impl Drop for CloseGuard {
         drop(state);
         // This also drops their answer channels, which the callers see as "closed".
         drop(unanswered);
+        self.0.retained.detach();
     }
 }

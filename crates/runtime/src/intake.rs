@@ -560,6 +560,12 @@ impl Intake {
         }
         let (session, received) = (self.session.clone(), delivery.received);
         let stored = Arc::new(StoredMessage::new(id, session, received, delivery.message));
+        if let Some(since) = delivery.replay.as_ref().and_then(|it| it.written_since) {
+            routes.keep_writers(since, &stored, &mut bindings);
+            self.metrics
+                .replays_skipped
+                .inc_by(bindings.is_empty().into());
+        }
         if let Some((session, kind)) = archived_as {
             self.trail.archive().keep(&stored, session, kind);
         }

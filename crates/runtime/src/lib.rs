@@ -27,7 +27,7 @@ pub use bridge_trail::{
     ArchivedMessage, GapCause, MessageOutcome, PayloadDigest, TextSearch, Trail, TrailGap,
     TrailQuery,
 };
-pub use delivery::queues::{QueueNames, QueueRecord, QueueRecorder, any_is_newer, merge_pages};
+pub use delivery::queues::{QueueNames, QueueRecord, QueueRecorder, merge_pages};
 pub use intake::subscriptions_of;
 pub use memory::IndexLimits;
 pub use reconcile::retirement::Retirements;

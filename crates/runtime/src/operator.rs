@@ -15,7 +15,7 @@ pub use crate::delivery::binding::{
 pub use crate::delivery::lane::{
     DeliveryProgress, LaneConfig, Reachability, WatchReceiver, WatchResult,
 };
-use crate::delivery::queues::{BindingQueues, NewestValues};
+use crate::delivery::queues::BindingQueues;
 use crate::memory::RuntimeMemory;
 pub use crate::reconcile::restore::resync;
 use crate::telemetry::metrics::RuntimeMetrics;
@@ -65,9 +65,9 @@ impl RuntimeHandle {
     ) -> Arc<Self> {
         let topology = SharedTopology::default();
         let queues = Arc::new(BindingQueues {
+            retained: (store.retained_store().records().cloned()).unwrap_or_default(),
             store,
             names: topology.names.clone(),
-            offered: NewestValues::default(),
             memory: RuntimeMemory::new(budget),
         });
         Arc::new(Self {
@@ -113,6 +113,11 @@ impl RuntimeHandle {
         for binding in self.topology.current().bindings.values() {
             self.follow_pause(binding);
         }
+    }
+
+    /// How many records of retained topics the memory budget allows.
+    pub fn retained_limit(&self) -> u64 {
+        self.queues.memory.budget.retained_records()
     }
 
     /// The recorder of the first call of [`Self::use_record`].

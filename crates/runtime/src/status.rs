@@ -23,6 +23,7 @@ use tracing::{error, info, warn};
 use crate::delivery::lane::LaneStatus;
 use crate::delivery::queues::BindingQueues;
 use crate::intake::UNSETTLED_PARTS;
+use crate::reconcile::restore;
 use crate::route::covered_outage::covered_outage;
 use crate::status::diagnosis::{BindingFacts, SourceFacts};
 use crate::status::throughput::Throughput;
@@ -271,7 +272,9 @@ impl StatusReader {
         }
         symptoms.extend(retired::check(&topology, &service, &mut status));
         symptoms.extend(topology.unrouted.symptoms());
-        symptoms.extend(crate::reconcile::restore::unrecognised_replays(&topology));
+        symptoms.extend(restore::unrecognised_replays(&topology));
+        let retained = self.store.retained.usage();
+        symptoms.extend(restore::retained_records_full(retained, now.wall));
         symptoms.push(diagnosis::trail(self.trail.problem(), self.trail.lost()));
         let archive = self.trail.archive();
         symptoms.push(diagnosis::archive(archive.problem(), archive.lost()));

@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use bridge_core::{BindingKey, Name, Sink, Source};
+use bridge_core::{BindingKey, Name, RetainedRecords, Sink, Source};
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::Semaphore;
 
 use crate::delivery::binding::RunningBinding;
-use crate::delivery::queues::{NewestValues, SharedNames};
+use crate::delivery::queues::SharedNames;
 use crate::steps::RouteState;
 use crate::telemetry::unrouted::UnroutedMessages;
 use crate::{BindingSpec, RouteSpec};
@@ -29,8 +29,9 @@ pub struct Topology {
     /// The routes that have durable steps, with their state.
     pub(crate) states: Vec<(RouteSpec, Arc<RouteState>)>,
     pub(crate) retirement: Arc<RetirementProgress>,
-    /// The retained messages that routes with `moved_from` have got from their new sessions.
-    pub(crate) moved_values: Arc<NewestValues>,
+    /// The retained messages that routes with `moved_from` have got from their new sessions. No
+    /// store keeps these records: they end with the last move.
+    pub(crate) moved_values: Arc<RetainedRecords>,
     pub(crate) unrouted: Arc<UnroutedMessages>,
 }
 

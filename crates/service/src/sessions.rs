@@ -11,7 +11,10 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use bridge_core::{Clock, FilterTrie, Name, Permit, Sink, Source, StateStore, Subscription};
+use bridge_core::{
+    Clock, FilterTrie, Name, Permit, RetainedRecords, Sink, Source, StateStore, Subscription,
+    TopicFilter,
+};
 use bridge_runtime::{EventHub, ReplayPolicy, RouteSpec, Runtime, subscriptions_of};
 use bridge_transport_kit::{
     DesiredSubscriptions, Roles, SessionReader, SessionState, SessionUse, SessionWriter, Side,
@@ -36,6 +39,8 @@ pub(crate) struct Sessions {
     pub(crate) state: Arc<dyn StateStore>,
     /// Where the exclusive sessions have them instead, if the lease has a store of its own.
     pub(crate) lease_state: Option<Arc<dyn StateStore>>,
+    /// The records of the retained topics.
+    pub(crate) retained: Arc<RetainedRecords>,
     /// The permit that exclusive sessions need before they connect.
     pub(crate) exclusive_permit: Option<Arc<dyn Permit>>,
     /// Whether the latest attempt to record the client ids in a shared store has failed.
@@ -111,6 +116,8 @@ impl Sessions {
                     own,
                     other,
                     is_shared,
+                    retained: self.retained.clone(),
+                    id: config.session_ids.get(name).cloned(),
                 };
                 let reader = match session.downcast_ref::<EventSession>() {
                     Some(session) => {
@@ -271,29 +278,33 @@ pub(crate) fn wanted(config: &Config, name: &Name) -> DesiredSubscriptions {
     desired
 }
 
-/// The [partners](DesiredSubscriptions::partners) of the session `name`. If all its two-way routes are retired,
-/// they still count, because their backlog still crosses.
-fn partners(config: &Config, name: &Name) -> BTreeSet<String> {
+/// The [partners](DesiredSubscriptions::partners) of the session `name`. A retired binding counts only for
+/// the filters that no other one has.
+fn partners(config: &Config, name: &Name) -> BTreeSet<(TopicFilter, String)> {
     let sends_here = |route: &&RouteSpec| route.bindings.iter().any(|it| it.sink == *name);
     let senders = config.routes.iter().filter(sends_here);
     let senders: BTreeSet<_> = senders.map(|route| &route.source).collect();
-    let mut partners = BTreeSet::new();
-    let routes = config.routes.iter().filter(|route| route.source == *name);
-    let routes = routes.filter(|route| route.subscriptions.iter().any(|it| it.no_local));
-    let are_retired = routes.clone().all(|route| route.retired);
-    for route in routes.filter(|route| are_retired || !route.retired) {
+    let (mut active, mut retired) = (BTreeSet::new(), Vec::new());
+    for route in config.routes.iter().filter(|route| route.source == *name) {
         // The brokers may differ when `ordered_by` is added, so all retained messages have to cross then.
         let order = if is_ordered_by_source(route) {
             " ordered"
         } else {
             ""
         };
-        let bindings = route.bindings.iter();
-        let bindings =
-            bindings.filter(|it| (are_retired || !it.retired) && senders.contains(&it.sink));
-        partners.extend(bindings.map(|it| format!("{} {}{order}", it.sink_id(), it.topic)));
+        for binding in (route.bindings.iter()).filter(|it| senders.contains(&it.sink)) {
+            let partner = format!("{} {}{order}", binding.sink_id(), binding.topic);
+            let two_way = route.subscriptions.iter().filter(|it| it.no_local);
+            let entries = two_way.map(|it| (it.filter.clone(), partner.clone()));
+            if route.retired || binding.retired {
+                retired.extend(entries);
+            } else {
+                active.extend(entries);
+            }
+        }
     }
-    partners
+    retired.retain(|(filter, _)| !active.iter().any(|(other, _)| other.covers(filter)));
+    active.into_iter().chain(retired).collect()
 }
 
 fn is_ordered_by_source(route: &RouteSpec) -> bool {
@@ -370,6 +381,7 @@ routes:
         let config =
             Registry::default().parse_for(text.to_owned().into(), Path::new("b.yaml"), &references);
         let partners = wanted(&config.unwrap(), &Name::parse("cloud").unwrap()).partners;
-        assert_eq!(Vec::from_iter(partners), ["plant {topic}"]);
+        let expected = ("a/#".parse().unwrap(), "plant {topic}".to_owned());
+        assert_eq!(Vec::from_iter(partners), [expected]);
     }
 }

@@ -7,7 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    BoxFuture, Clock, MemoryState, Outgoing, Permit, Sink, Source, SourceState, StateStore,
+    BoxFuture, Clock, MemoryState, Name, Outgoing, Permit, RetainedRecords, Sink, Source,
+    SourceState, StateStore,
 };
 
 use crate::{DesiredSubscriptions, ProbeOptions, ProbeReport, SessionStats};
@@ -110,6 +111,10 @@ pub struct SessionState {
     pub other: Option<Arc<dyn StateStore>>,
     /// Whether replicas share `own`. Then a reader subscribes to a filter only after it is recorded.
     pub is_shared: bool,
+    /// The records of the retained topics of all sessions.
+    pub retained: Arc<RetainedRecords>,
+    /// The id under which these records have the session; `None` stands for its name.
+    pub id: Option<Name>,
 }
 
 impl Default for SessionState {
@@ -119,6 +124,8 @@ impl Default for SessionState {
             own: Arc::new(MemoryState::default()),
             other: None,
             is_shared: false,
+            retained: Arc::default(),
+            id: None,
         }
     }
 }

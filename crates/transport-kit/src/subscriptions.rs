@@ -13,8 +13,9 @@ pub struct DesiredSubscriptions {
     /// For each filter, the receivers of its messages, one line each. If a receiver is new, the
     /// reader subscribes again, so that the broker sends the retained messages once more.
     pub audiences: BTreeMap<String, String>,
-    /// Where the two-way routes send their messages: the id of a destination and a topic template each.
-    pub partners: BTreeSet<String>,
+    /// The filters of the two-way routes, each with its *partner*: the id of the other session, and the topic
+    /// template for it. A retired route counts too, because its backlog still crosses.
+    pub partners: BTreeSet<(TopicFilter, String)>,
     /// The filters with routes that skip the retained messages that a subscription causes.
     pub skipped: BTreeMap<TopicFilter, SkippedBy>,
     /// The filters whose retained messages are requested with each connection.
@@ -84,6 +85,11 @@ impl DesiredSubscriptions {
     /// Whether the routes of a subscription do not take what the session itself publishes.
     pub fn is_two_way(&self, asked: &Subscription) -> bool {
         asked.no_local || self.ordered.contains(&asked.filter)
+    }
+
+    /// Whether the session has a two-way route, which may be retired.
+    pub fn has_two_way(&self) -> bool {
+        !self.partners.is_empty() || self.subscriptions.iter().any(|it| self.is_two_way(it))
     }
 
     /// The topic filters.

@@ -5,11 +5,9 @@ mod endpoint;
 mod limits;
 mod network;
 mod preset;
-mod values_file;
 mod window;
 
 use std::num::NonZeroU16;
-use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::quantity::show_duration;
@@ -25,7 +23,6 @@ pub use endpoint::{BrokerAddress, Brokers, Endpoint, WebSocket};
 pub use limits::SessionLimits;
 pub use network::{Dialer, Duplex, Network};
 pub use preset::Preset;
-pub use values_file::ValuesFile;
 pub use window::DeclaredWindow;
 
 /// The settings of one session: its client id and its broker.
@@ -87,12 +84,15 @@ pub struct SessionConfig {
     pub retain_unavailable: RetainUnavailable,
     /// Whether all retained messages are sent again when the broker seems to have lost them.
     pub restore_retained: bool,
+    /// How often the broker saves its retained messages, if it does not save each one at once.
+    pub save_interval: Option<Duration>,
     /// The cloud service whose values are already filled into the other fields, if any.
     pub preset: Option<Preset>,
     /// The limits that the broker does not announce.
     pub limits: SessionLimits,
-    /// The file in which a session with two-way routes saves the retained messages that have crossed.
-    pub values_file: Option<Arc<dyn ValuesFile>>,
+    /// The file in which version 0.2.0 or `record-values` has saved the retained messages of two-way
+    /// routes. The session adds them to its records, and removes the file.
+    pub values_file: Option<std::path::PathBuf>,
     /// The topic on which the session publishes whether it is connected, if any.
     pub status: Option<StatusTopic>,
     /// Whether `client_id` belongs to another member of a group. The session then ends with its first
@@ -139,6 +139,7 @@ impl SessionConfig {
             qos_unavailable: QosUnavailable::default(),
             retain_unavailable: RetainUnavailable::default(),
             restore_retained: true,
+            save_interval: None,
             preset: None,
             limits: SessionLimits::default(),
             values_file: None,

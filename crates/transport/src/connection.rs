@@ -50,7 +50,9 @@ use crate::stats::{ConnectedGuard, Counters};
 use crate::{Oversized, SessionConfig};
 
 pub(crate) use disconnect_reason::DisconnectReason;
-pub(crate) use shared_client::{ResponseSlot, SharedClient, SubscribeError, answer_of};
+pub(crate) use shared_client::{
+    ResponseSlot, SharedClient, SubscribeError, SubscribeResponse, answer_of,
+};
 
 /// How many topic aliases a broker may use.
 const TOPIC_ALIASES: u16 = 64;

@@ -68,7 +68,7 @@ pub use config::{
     Address, BrokerAddress, Brokers, ClientCertificate, Credentials, DeclaredWindow, Dialer,
     Duplex, Endpoint, HttpProxy, Network, Oversized, Password, Preset, QosUnavailable,
     RetainUnavailable, Secret, SessionConfig, SessionKind, SessionLimits, StatusTopic, Tls,
-    TlsVersion, Trust, ValuesFile, WebSocket,
+    TlsVersion, Trust, WebSocket,
 };
 pub use publish::{MqttWriter, WriterIdentity};
 pub use receive::{DowngradedSubscription, MqttReader, ReaderTuning, RefusedSubscription};

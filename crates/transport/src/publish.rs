@@ -31,8 +31,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::connection::{MessageHandler, SharedClient};
 use crate::link::LinkWatch;
-use crate::retained::echoes::RetainedEchoes;
-use crate::retained::ordering::BrokerOrder;
+use crate::retained::echoes::{SessionRecords, TwoWayTopics};
 use crate::role::{ConnectionRole, WriterGuard};
 use crate::session::lifecycle::{SessionLifecycle, log_protocol};
 use crate::session::task::SessionTask;
@@ -76,9 +75,9 @@ pub struct MqttWriter {
 #[derive(Debug)]
 pub(crate) struct WriterShared {
     pub(crate) role: ConnectionRole,
-    config: Arc<SessionConfig>,
-    counters: Arc<Counters>,
-    line: Arc<SharedClient>,
+    pub(crate) config: Arc<SessionConfig>,
+    pub(crate) counters: Arc<Counters>,
+    pub(crate) line: Arc<SharedClient>,
     link: LinkWatch,
     state_loss: Mutex<StateLossDetector>,
     /// The resumed session has subscriptions of an earlier use, so the next one has to be new.
@@ -86,8 +85,7 @@ pub(crate) struct WriterShared {
     found_subscriptions: Notify,
     /// Publishes on the current connection; `None` without a connection.
     publish_handle: Mutex<Option<Arc<PublishHandle>>>,
-    retained_echoes: Arc<Mutex<RetainedEchoes>>,
-    order: Mutex<BrokerOrder>,
+    two_way: Arc<Mutex<TwoWayTopics>>,
 }
 
 impl MqttWriter {
@@ -136,7 +134,14 @@ impl MqttWriter {
             Arc::clone(&counters),
             permit,
         );
-        let shared = WriterShared::new(config, counters, line, role.clone());
+        // A connection that only publishes has no two-way topics.
+        let records = SessionRecords {
+            all: Arc::default(),
+            session: 0,
+            clock: Arc::clone(&clock),
+        };
+        let two_way = TwoWayTopics::new(records, String::new(), false);
+        let shared = WriterShared::new(config, counters, line, role.clone(), two_way);
         let side = DependentRole::new(WriterRole(Arc::clone(&shared)), depends_on);
         let task = SessionTask::spawn(shared.config.name.clone(), role, clock, |cancel| {
             session.run(side, cancel)
@@ -220,6 +225,14 @@ impl Sink for MqttWriter {
         self.shared.config.restore_retained
     }
 
+    fn save_interval(&self) -> Option<Duration> {
+        self.shared.config.save_interval
+    }
+
+    fn cut_off_at(&self) -> Option<Duration> {
+        self.shared.state_loss().cut_off_at()
+    }
+
     fn changed(&self, seen: LinkState) -> BoxFuture<'_, LinkState> {
         Box::pin(self.shared.link.changed(seen))
     }
@@ -233,13 +246,9 @@ impl Sink for MqttWriter {
 }
 
 impl WriterShared {
-    pub(crate) fn order(&self) -> MutexGuard<'_, BrokerOrder> {
-        self.order.lock()
-    }
-
-    /// The retained messages that this connection has published and received.
-    pub(crate) fn retained_echoes(&self) -> MutexGuard<'_, RetainedEchoes> {
-        self.retained_echoes.lock()
+    /// Do not lock the client while this is locked.
+    pub(crate) fn two_way(&self) -> MutexGuard<'_, TwoWayTopics> {
+        self.two_way.lock()
     }
 
     pub(crate) fn new(
@@ -247,11 +256,11 @@ impl WriterShared {
         counters: Arc<Counters>,
         line: Arc<SharedClient>,
         role: ConnectionRole,
+        two_way: TwoWayTopics,
     ) -> Arc<Self> {
         let is_persistent = config.kind != SessionKind::Ephemeral;
         let brokers = config.brokers.iter().count();
         Arc::new(Self {
-            order: Mutex::new(BrokerOrder::new(config.client_id.clone())),
             state_loss: Mutex::new(StateLossDetector::new(is_persistent, brokers, line.now())),
             has_subscriptions: AtomicBool::new(false),
             found_subscriptions: Notify::new(),
@@ -260,7 +269,7 @@ impl WriterShared {
             counters,
             line,
             link: LinkWatch::new(LinkState::Down),
-            retained_echoes: Arc::default(),
+            two_way: Arc::new(Mutex::new(two_way)),
             publish_handle: Mutex::default(),
         })
     }
@@ -375,6 +384,7 @@ impl SessionRole for WriterRole {
         if let Some(publish_handle) = shared.publish_handle() {
             publish_handle.close();
         }
+        shared.state_loss().closing();
         shared.link.set(LinkState::Down);
     }
 
@@ -392,11 +402,16 @@ pub(crate) struct WriterHandler {
     resumed: bool,
 }
 
+impl WriterHandler {
+    pub(crate) const fn session(&self) -> &Arc<WriterShared> {
+        &self.shared
+    }
+}
+
 impl MessageHandler for WriterHandler {
     const READS: bool = false;
 
     fn connected(&mut self, params: &ConnectionParams) {
-        self.shared.order().forget_payloads();
         self.resumed = params.connack.session_present;
         self.shared.state_loss().connected(self.resumed);
         self.shared
@@ -423,7 +438,8 @@ impl Drop for WriterHandler {
     /// The link must be down before a publisher learns that its answer will not arrive.
     fn drop(&mut self) {
         let shared = &self.shared;
-        shared.state_loss().ended(shared.line.now());
+        let last_received = shared.line.with_client(|client, _| client.last_received());
+        shared.state_loss().ended(last_received, shared.line.now());
         shared.set(None);
         shared.link.set(LinkState::Down);
     }

@@ -1,4 +1,10 @@
-//! What both directions of a two-way route know about retained messages.
+//! Keeps the retained messages of two-way routes from going back to the broker that they came from. For the
+//! design see `docs/src/design-mqtt.md#two-way-routes`.
 
 pub(crate) mod echoes;
-pub(crate) mod ordering;
+mod marks;
+mod rules;
+pub(crate) mod values_file;
+mod window;
+
+pub(crate) use window::ReplayRule;

@@ -8,7 +8,6 @@ mod url;
 mod usage;
 
 use std::num::NonZeroU16;
-use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_config::types::{duration, size};
@@ -112,6 +111,10 @@ struct MqttSessionSection {
     /// them; set `false` for a broker that keeps no session for a client that only publishes.
     #[schemars(extend("default" = true))]
     restore_retained: bool,
+    /// How often this destination saves its retained messages, for Mosquitto its `autosave_interval`;
+    /// after a lost connection, one-way routes send the topics again that they wrote within this time.
+    #[schemars(transform = duration("1s", "24h"))]
+    save_interval: Option<Duration>,
     /// Publishes whether the session is connected: a retained message at each connect, and a last
     /// will for a lost connection.
     status: Option<StatusSection>,
@@ -318,9 +321,10 @@ fn read_session(
         qos_unavailable: fields.on_qos_unavailable,
         retain_unavailable: fields.on_retain_unavailable,
         restore_retained: fields.restore_retained,
+        save_interval: fields.save_interval,
         preset: fields.preset,
         limits: fields.limits,
-        values_file: Some(Arc::new(bridge.data_dir.join("sessions").join(values_file))),
+        values_file: Some(bridge.data_dir.join("sessions").join(values_file)),
         status,
         is_substitute: false,
     };

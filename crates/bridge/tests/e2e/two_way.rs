@@ -15,7 +15,7 @@ use bridge_testkit::{
 
 use crate::fixture::{
     Bridge, BridgeBuilder, DESTINATION, Fixture, SOURCE, TIMEOUT, assert_no_more, eventually,
-    publish, stdout_of, subscriber, take_down,
+    publish, stdout_of, subscriber, take_down, values_below,
 };
 
 const PLANT: usize = 0;
@@ -446,10 +446,6 @@ async fn i08_after_a_kill_no_old_value_replaces_one_that_was_published_meanwhile
         let first = format!("{session}{NO_RESTORE}");
         let mut env = TwoWay::with_retained(&first, &routes, [value]).await;
         env.seen().await;
-        let folder = env.installation.data_dir().join("sessions");
-        let is_saved =
-            || ["plant.values", "cloud.values"].map(|name| folder.join(name).exists()) == [true; 2];
-        eventually("the value is saved", is_saved).await;
         env.bridge.kill().await;
         env.replace(NO_RESTORE, "");
         env.publish(PLANT, [env.message(PLANT, "a", "new").retained()])
@@ -461,10 +457,12 @@ async fn i08_after_a_kill_no_old_value_replaces_one_that_was_published_meanwhile
             !session.contains("ephemeral") || env.stderr().contains(restored)
         })
         .await;
-        for mut seen in env.seen().await {
-            seen.dedup();
-            assert_eq!(seen, ["a=new"], "{session}: {routes}");
-        }
+        // The kill may come before the delivery of the old value is recorded, so the cloud may get it again.
+        let [mut at_plant, _] = env.seen().await;
+        at_plant.dedup();
+        assert_eq!(at_plant, ["a=new"], "{session}: {routes}");
+        let at_cloud = values_below(env.destination.port(), "xyz/").await;
+        assert_eq!(at_cloud, ["a=new"], "{session}: {routes}");
     }
 }
 
@@ -478,13 +476,9 @@ async fn after_a_kill_a_value_that_equals_an_earlier_one_still_crosses() {
         env.seen().await;
         env.bridge.stop().await;
         env.bridge.start_with_empty_log().await;
-        let file = env.installation.data_dir().join("sessions/plant.values");
-        let before = std::fs::read(&file).ok();
         env.publish(PLANT, [env.message(PLANT, "lamp", "").retained()])
             .await;
         assert_eq!(env.seen().await, [["lamp="], ["lamp="]], "{protocol}");
-        let is_saved = || std::fs::read(&file).ok() != before;
-        eventually("the change is saved", is_saved).await;
         env.bridge.kill().await;
         env.publish(PLANT, [env.message(PLANT, "lamp", "on").retained()])
             .await;
@@ -495,25 +489,17 @@ async fn after_a_kill_a_value_that_equals_an_earlier_one_still_crosses() {
 }
 
 #[tokio::test]
-async fn a_binding_that_is_changed_during_a_stop_gets_the_values_and_one_way_routes_save_none() {
+async fn a_binding_that_is_changed_during_a_stop_gets_the_values() {
     let value = (PLANT, RawPublish::new("xyz/kept", "1"));
     let session = "protocol: 5, session_mode: ephemeral";
     let mut env = TwoWay::with_retained(session, BOTH, [value]).await;
-    let config = env.installation.config_path();
-    let file = config.with_file_name("data/sessions/plant.values");
     env.seen().await;
     env.bridge.stop().await;
-    assert!(file.exists());
     env.set_routes(PREFIXED);
     env.prefixes[CLOUD] = "p/7/";
     env.bridge.start_with_empty_log().await;
     let [_, at_cloud] = env.seen().await;
     assert!(at_cloud.contains(&"kept=1".to_owned()), "{at_cloud:?}");
-    env.bridge.stop().await;
-    env.set_routes(FORWARD);
-    env.bridge.start_with_empty_log().await;
-    env.bridge.stop().await;
-    assert!(!file.exists());
 }
 
 #[tokio::test]

@@ -7,10 +7,10 @@ use std::sync::Arc;
 
 use bridge_core::{
     BindingKey, BoxFuture, DeadLetterSelector, MessageId, MoveResult, PeerReplica, Placement,
-    Quantity, ReadFrom, ReadLimit, Seq, StoreError, StoredEntry, StoredMessage, Timestamp, Topic,
+    Quantity, ReadFrom, ReadLimit, RetainedEntry, RetainedKey, Seq, StoreError, StoredEntry,
+    StoredMessage, Timestamp, UnsavedRecords,
 };
 
-use crate::newest::TopicDigest;
 use crate::note::OwnerNote;
 
 /// The name of a process that writes its trail to the database ends with this. So the others know
@@ -137,14 +137,11 @@ impl LostCommits {
     }
 }
 
-/// A message that a destination has retained: the binding, the topic, and when it was received.
-pub type RetainedAt = (BindingKey, Topic, Timestamp);
-
-/// The retained messages that destinations have accepted from any replica.
+/// The records of retained topics that any replica has written.
 #[derive(Debug, Clone, Default)]
 pub struct RetainedUpdates {
-    /// The newest message of each topic at each binding, the latest first.
-    pub retained: Vec<(TopicDigest, Timestamp)>,
+    /// The records, the latest change first.
+    pub entries: Vec<RetainedEntry>,
     /// Pass this as `since` to the next call. It is the number of a transaction.
     pub next: u64,
 }
@@ -166,8 +163,9 @@ pub struct TransactionBatch {
     pub done: Vec<SettledRange>,
     /// Settled entries that leave the table of kept messages.
     pub done_kept: Vec<(BindingKey, u64)>,
-    /// Messages that destinations have retained: binding, topic, and when the message was received.
-    pub retained: Vec<RetainedAt>,
+    /// The changed records of retained topics. The database [merges](bridge_core::RetainedRecord::merged)
+    /// them with its own.
+    pub retained: UnsavedRecords,
     /// Entries that go to another replica.
     pub transfer: Option<BacklogTransfer>,
     /// The new note of the owner.
@@ -425,8 +423,8 @@ pub trait QueueDatabase: Send + Sync + fmt::Debug + fmt::Display {
         owner: &'a QueueOwner,
     ) -> BoxFuture<'a, Result<Vec<(BindingKey, DeadLetterTotals)>, StoreError>>;
 
-    /// When the newest retained message of each topic was received, at every binding. With `since`,
-    /// only what was noted after an earlier call. At most the latest `limit` topics.
+    /// The records of the retained topics. With `since`, only those that were written after an earlier
+    /// call. At most the `limit` records that have changed last.
     fn retained<'a>(
         &'a self,
         owner: &'a QueueOwner,
@@ -438,8 +436,7 @@ pub trait QueueDatabase: Send + Sync + fmt::Debug + fmt::Display {
     fn retained_at<'a>(
         &'a self,
         owner: &'a QueueOwner,
-        binding: &'a BindingKey,
-        topic: &'a Topic,
+        key: RetainedKey,
     ) -> BoxFuture<'a, Result<Option<Timestamp>, StoreError>>;
 
     /// Shows the JSON text `shown` to the other replicas of the bridge, and reads what they show.

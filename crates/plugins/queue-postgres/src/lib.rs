@@ -16,7 +16,6 @@
 //! The chapter `docs/src/shared-queue.md` of the book says how to use it, and `sql/schema.sql` has the tables.
 
 mod database;
-mod newest;
 mod note;
 #[cfg(feature = "sql")]
 mod sql;
@@ -24,7 +23,6 @@ mod state;
 mod store;
 
 pub use database::*;
-pub use newest::TopicDigest;
 pub use note::{MemberShares, OwnerNote, SendState};
 #[cfg(feature = "sql")]
 pub use sql::{PeerSelection, PostgresDatabase, PostgresTrail};

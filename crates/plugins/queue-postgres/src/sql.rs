@@ -5,6 +5,7 @@ mod message;
 mod peers;
 mod progress;
 mod replicas;
+mod retained;
 mod schema;
 mod scrub;
 mod trail;
@@ -17,7 +18,7 @@ use std::time::{Duration, SystemTime};
 
 use bridge_core::{
     BindingKey, BoxFuture, DeadLetterSelector, MessageId, MoveResult, PeerReplica, Quantity,
-    ReadFrom, ReadLimit, Seq, StoreError, StoredEntry,
+    ReadFrom, ReadLimit, RetainedKey, Seq, StoreError, StoredEntry,
 };
 use bridge_postgres::{
     ConnectError, Connection, Connector, PostgresSettings, Prepare, QueryPool, SqlParameter, cause,
@@ -42,7 +43,6 @@ use crate::database::{
     OpenedQueues, OtherOwner, QueueDatabase, QueueOwner, RetainedUpdates, SettledRange,
     TransactionBatch, TransactionError, block_of, numbers_of,
 };
-use crate::newest::TopicDigest;
 
 /// How long a server may take to accept a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -732,7 +732,7 @@ impl QueueDatabase for PostgresDatabase {
             Some(batch),
             async move |connection: Arc<Connection>| {
                 // The statements are sent together, in this order.
-                let retained = changes::retained(&connection, owner, &batch.retained);
+                let retained = retained::write(&connection, &owner.bridge, &batch.retained.entries);
                 let work = try_join5(
                     changes::put(&connection, &batch.new),
                     changes::moved(&connection, owner, &batch.moved),
@@ -1001,24 +1001,10 @@ impl QueueDatabase for PostgresDatabase {
     fn retained_at<'a>(
         &'a self,
         owner: &'a QueueOwner,
-        binding: &'a BindingKey,
-        topic: &'a bridge_core::Topic,
+        key: RetainedKey,
     ) -> BoxFuture<'a, Result<Option<bridge_core::Timestamp>, StoreError>> {
         Box::pin(self.query(async move |connection: Arc<Connection>| {
-            let (binding, topic) = (binding.to_string(), topic.as_str());
-            let rows = connection
-                .query_typed(
-                    "SELECT received FROM bridge_retained \
-                      WHERE bridge = $1 AND binding = $2 AND digest = md5($3)::uuid",
-                    &[
-                        (&owner.bridge, Type::TEXT),
-                        (&binding, Type::TEXT),
-                        (&topic, Type::TEXT),
-                    ],
-                )
-                .await?;
-            let received = rows.first().map(|row| row.try_get(0)).transpose()?;
-            Ok(received.map(message::timestamp))
+            retained::received(&connection, &owner.bridge, key).await
         }))
     }
 
@@ -1029,40 +1015,7 @@ impl QueueDatabase for PostgresDatabase {
         limit: u64,
     ) -> BoxFuture<'a, Result<RetainedUpdates, StoreError>> {
         Box::pin(self.query(async move |connection: Arc<Connection>| {
-            // All transactions before `next` have ended. Those after `end` have not begun.
-            let rows = connection
-                .query_typed(
-                    "SELECT pg_snapshot_xmin(now)::text::bigint, pg_snapshot_xmax(now)::text::bigint \
-                       FROM pg_current_snapshot() AS now",
-                    &[],
-                )
-                .await?;
-            let next = one(&rows, 0)?.map(unsigned).unwrap_or_default();
-            let end = one(&rows, 1)?.map(unsigned).unwrap_or_default();
-            // After a failover or a restored backup, the numbers may begin again.
-            let since = since.filter(|since| *since <= end);
-            let since = since.map(|since| since.to_string());
-            let limit = signed(limit);
-            let parameters: [SqlParameter<'_>; 3] =
-                [(&owner.bridge, Type::TEXT), (&since, Type::TEXT), (&limit, Type::INT8)];
-            // Row by row, because the topics may be long.
-            let rows = connection
-                .query_typed_raw(
-                    "SELECT binding, topic, received FROM bridge_retained \
-                      WHERE bridge = $1 AND ($2::text IS NULL OR noted >= $2::text::xid8) \
-                      ORDER BY received DESC LIMIT $3",
-                    parameters,
-                )
-                .await?;
-            let (mut rows, mut retained) = (std::pin::pin!(rows), Vec::new());
-            while let Some(row) = rows.try_next().await? {
-                let (binding, topic): (&str, &str) = (row.try_get(0)?, row.try_get(1)?);
-                if let (Some(binding), Ok(topic)) = (key(binding), topic.parse()) {
-                    let received = message::timestamp(row.try_get(2)?);
-                    retained.push((TopicDigest::of(&binding, &topic), received));
-                }
-            }
-            Ok(RetainedUpdates { retained, next })
+            retained::read(&connection, &owner.bridge, since, limit).await
         }))
     }
 }

@@ -15,8 +15,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, Move, MoveResult, Placement, PutTarget, ReadLimit, Seq, StoreError, StoreUsage,
-    StoredMessage, Timestamp, Topic, View,
+    BindingKey, Move, MoveResult, Placement, PutTarget, ReadLimit, RecordSequence, RetainedRecords,
+    Seq, StoreError, StoreUsage, StoredMessage, Timestamp, View,
 };
 use futures_channel::oneshot;
 
@@ -27,7 +27,6 @@ use crate::database::{
     CommitResult, MovedEntry, NewMessage, RedrivenDeadLetter, RemovedDeadLetter, RetainedUpdates,
     SettledRange, TransactionBatch, block_of, numbers_of,
 };
-use crate::newest::{NewestValueCache, TopicDigest};
 
 /// The most requests, and the most bytes of messages, that are written together.
 const MAX_BATCH: (usize, u64) = (4_096, 4 << 20);
@@ -144,7 +143,9 @@ pub(crate) struct QueueState {
     highest_adopted: u64,
     /// The `since` for the next query of retained messages: see [`RetainedUpdates::next`].
     unknown_retained: Option<u64>,
-    pub(crate) newest: NewestValueCache,
+    pub(crate) retained: Arc<RetainedRecords>,
+    /// Whether this store writes the changed records also if it has nothing else to write.
+    pub(crate) writes_retained: bool,
     requests: VecDeque<StoreRequest>,
     /// The number of the latest batch.
     batch: u64,
@@ -231,41 +232,18 @@ impl QueueState {
         any && self.settled_since.is_none()
     }
 
-    /// Remembers a retained message. The next [`StoreRequest::Flush`] completes when other replicas
-    /// can read it.
-    pub(crate) fn retained(&mut self, binding: &BindingKey, topic: &Topic, received: Timestamp) {
-        let slot = self.slots.entry(binding.clone()).or_default();
-        let unwritten = slot.retained.entry(topic.clone()).or_default();
-        for newest in [
-            unwritten,
-            self.newest.time_of(TopicDigest::of(binding, topic)),
-        ] {
-            *newest = received.max(*newest);
-        }
-    }
-
     /// The argument for the next query of the latest retained messages.
     pub(crate) const fn unknown_retained(&self) -> Option<u64> {
         self.unknown_retained
     }
 
-    /// Learns which retained messages all replicas have sent.
-    pub(crate) fn update_retained(
-        &mut self,
-        RetainedUpdates { retained, next }: RetainedUpdates,
-        now: Timestamp,
-    ) {
-        self.unknown_retained = Some(next);
-        let is_cut = retained.len() as u64 >= self.newest.max_topics();
-        if let Some((_, oldest)) = retained.last().filter(|_| is_cut) {
-            self.newest.forget_up_to(*oldest);
-        }
-        for (topic, received) in retained.into_iter().rev() {
-            let newest = self.newest.time_of(topic);
-            if received > *newest || *newest > now {
-                *newest = received;
-            }
-        }
+    /// Learns the records of retained topics that all replicas have written.
+    pub(crate) fn update_retained(&mut self, updates: &RetainedUpdates, now: Timestamp) {
+        self.unknown_retained = Some(updates.next);
+        let is_cut = updates.entries.len() as u64 >= self.retained.usage().limit;
+        let oldest = updates.entries.last().filter(|_| is_cut);
+        let forgotten = oldest.map(|(_, record)| record.sequence);
+        (self.retained).merge(&updates.entries, forgotten.unwrap_or_default(), now);
     }
 
     pub(crate) fn has_dead_letters(&self, binding: &BindingKey) -> bool {
@@ -368,7 +346,7 @@ impl QueueState {
         if self.has_unwritten() && !(closing && self.disk_is_full && self.leaves_nothing()) {
             let since = *self.settled_since.get_or_insert(now);
             let due = since + SETTLE_DELAY;
-            return if due <= now || closing {
+            return if due <= now || closing || self.retained.is_awaited() {
                 WriterStep::Commit(self.draft())
             } else {
                 WriterStep::Idle(Some(due))
@@ -412,6 +390,7 @@ impl QueueState {
     fn has_unwritten(&self) -> bool {
         let mut slots = self.slots.values();
         self.group.is_note_due
+            || (self.writes_retained && self.retained.has_unsaved())
             || slots.any(|slot| !slot.settled.is_empty() || !slot.settled_kept.is_empty())
     }
 
@@ -486,10 +465,8 @@ impl QueueState {
             draft.batch.done.extend(slot.ranges(binding, settled));
             let kept = kept.into_iter().map(|number| (binding.clone(), number));
             draft.batch.done_kept.extend(kept);
-            let retained = slot.retained.drain();
-            let retained = retained.map(|(topic, at)| (binding.clone(), topic, at));
-            draft.batch.retained.extend(retained);
         }
+        draft.batch.retained = (self.retained).unsaved(RecordSequence::default(), usize::MAX);
         let (mut touched, mut room) = (HashSet::new(), MAX_BATCH.1);
         while let Some(request) = self.requests.front() {
             let size = match request {
@@ -751,9 +728,6 @@ impl QueueState {
                 slot.settled.push(first);
                 slot.settled.extend((last > first).then_some(last));
             }
-        }
-        for (binding, topic, received) in draft.batch.retained {
-            self.retained(&binding, &topic, received);
         }
         for (binding, number) in draft.batch.done_kept {
             if let Some(slot) = self.slots.get_mut(&binding) {

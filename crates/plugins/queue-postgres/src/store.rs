@@ -6,15 +6,16 @@ pub(crate) mod writer;
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
+use std::task::Wake;
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, BoxFuture, Clock, DeadLetterSelector, DeliveryStore, MemoryBudget, Move,
-    MoveResult, Permission, Permit, PutTarget, QueueOwnership, ReadFrom, ReadLimit, RetainedTimes,
-    Seq, Store, StoreError, StoreFuture, StoreResources, StoreUsage, StoredEntry, StoredMessage,
-    Timestamp, Topic, View, process_task,
+    BindingKey, BoxFuture, Clock, DeadLetterSelector, DeliveryStore, Move, MoveResult, Permission,
+    Permit, PutTarget, QueueOwnership, ReadFrom, ReadLimit, RetainedKey, RetainedRecords,
+    RetainedStore, Seq, Store, StoreError, StoreFuture, StoreResources, StoreUsage, StoredEntry,
+    StoredMessage, Timestamp, Topic, View, process_task,
 };
 use futures_channel::oneshot;
 use parking_lot::{Mutex, MutexGuard};
@@ -22,7 +23,6 @@ use tokio::runtime::Handle;
 use tokio::sync::{Notify, Semaphore, watch};
 
 use crate::database::{OpenedQueues, QueueDatabase, QueueOwner, TransactionError};
-use crate::newest::TopicDigest;
 use crate::state::{QueueState, StoreRequest, waiting_in};
 use crate::store::outage::{DatabaseOutage, watch};
 use crate::store::writer::BatchWriter;
@@ -52,6 +52,7 @@ pub enum Ownership {
 /// dead letters belong to all replicas of the bridge.
 pub struct SharedStore {
     shared: Arc<StoreShared>,
+    retained: Arc<RetainedRecords>,
     handle: Handle,
     /// Lets one adoption run at a time.
     adopting: Semaphore,
@@ -95,8 +96,11 @@ impl SharedStore {
         permit: Arc<dyn Permit>,
         clock: Arc<dyn Clock>,
     ) -> Self {
+        let mut state = QueueState::of_member(owner.replica.clone());
+        state.writes_retained = true;
+        let retained = state.retained.clone();
         let shared = Arc::new(StoreShared {
-            state: Mutex::new(QueueState::of_member(owner.replica.clone())),
+            state: Mutex::new(state),
             database,
             permit,
             clock,
@@ -112,16 +116,21 @@ impl SharedStore {
             closing: watch::Sender::new(false),
             failing: Mutex::default(),
         });
+        retained.attach(Arc::new(WriterWaker(Arc::downgrade(&shared))).into(), true);
         Self {
             shared,
+            retained,
             handle: Handle::current(),
             adopting: Semaphore::new(1),
         }
     }
 
-    /// Sets how many retained topics the store remembers. Call this before the queues are opened.
-    pub fn limit_memory(&self, budget: MemoryBudget) {
-        self.shared.state().newest.budget = budget;
+    /// Lets the store use the records of retained topics that `other` has, because a process has them
+    /// only once. Call this before the queues are opened.
+    pub fn share_retained(&mut self, other: &Self) {
+        self.retained = other.retained.clone();
+        let mut state = self.shared.state();
+        (state.retained, state.writes_retained) = (other.retained.clone(), false);
     }
 
     /// Opens the queues as soon as the permit allows it and the database answers. Until then, they
@@ -295,7 +304,22 @@ impl SharedStore {
     }
 }
 
+/// Wakes the writer of a store, as long as the store exists.
+struct WriterWaker(Weak<StoreShared>);
+
+impl Wake for WriterWaker {
+    fn wake(self: Arc<Self>) {
+        if let Some(shared) = self.0.upgrade() {
+            shared.wake.notify_one();
+        }
+    }
+}
+
 impl StoreShared {
+    pub(crate) fn retained(&self) -> Arc<RetainedRecords> {
+        self.state().retained.clone()
+    }
+
     /// A time in the future is from a replica whose clock was wrong, and does not count.
     fn is_newer(&self, newest: Option<Timestamp>, received: Timestamp) -> bool {
         newest.is_some_and(|newest| received < newest && newest <= self.clock.wall())
@@ -550,7 +574,7 @@ impl DeliveryStore for SharedStore {
         self.shared.flush()
     }
 
-    fn retained_times(&self) -> &dyn RetainedTimes {
+    fn retained_store(&self) -> &dyn RetainedStore {
         self
     }
 
@@ -563,14 +587,20 @@ impl DeliveryStore for SharedStore {
     }
 }
 
-impl RetainedTimes for SharedStore {
+impl RetainedStore for SharedStore {
+    fn records(&self) -> Option<&Arc<RetainedRecords>> {
+        Some(&self.retained)
+    }
+
     fn retained(
         &self,
         binding: &BindingKey,
         topic: &Topic,
         received: Timestamp,
+        now: Timestamp,
     ) -> Option<StoreFuture<()>> {
-        self.shared.state().retained(binding, topic, received);
+        let key = RetainedKey::of_queue(binding, topic);
+        self.retained.note(key, received, now);
         let (shared, losses) = (self.shared.clone(), self.epoch() / 2);
         let written = self.flush();
         Some(self.run(async move {
@@ -588,8 +618,7 @@ impl RetainedTimes for SharedStore {
     }
 
     fn has_newer(&self, binding: &BindingKey, topic: &Topic, message: &StoredMessage) -> bool {
-        let topic = TopicDigest::of(binding, topic);
-        let newest = self.shared.state().newest.get(topic);
+        let newest = (self.retained).received(RetainedKey::of_queue(binding, topic));
         self.shared.is_newer(newest, message.received)
     }
 
@@ -600,13 +629,13 @@ impl RetainedTimes for SharedStore {
         message: &StoredMessage,
     ) -> Option<StoreFuture<bool>> {
         let received = message.received;
-        if !self.shared.state().newest.may_lack_newer(received) {
+        if !self.retained.may_lack_newer(received) {
             return None;
         }
-        let (shared, binding, topic) = (self.shared.clone(), binding.clone(), topic.clone());
+        let (shared, key) = (self.shared.clone(), RetainedKey::of_queue(binding, topic));
         Some(self.run(async move {
             let owner = shared.owner();
-            match shared.database.retained_at(&owner, &binding, &topic).await {
+            match shared.database.retained_at(&owner, key).await {
                 Ok(newest) => Ok(shared.is_newer(newest, received)),
                 Err(failure) => {
                     shared.record_failure(&failure);

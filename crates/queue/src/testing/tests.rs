@@ -13,6 +13,7 @@ mod format;
 mod missing;
 mod pipeline;
 mod random;
+mod retained;
 mod scrub;
 mod space;
 mod steps;

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use bridge_core::{
     BindingKey, DeliveryStore, Message, MessageId, MessageStage, Name, Placement, PutTarget,
-    ReadLimit, Seq, StoreError, StoredMessage, Timestamp, Topic, View,
+    ReadLimit, Seq, StateStore as _, StoreError, StoredMessage, Timestamp, Topic, View,
 };
 use bridge_queue::{Journal, JournalOptions};
 use futures_executor::block_on;
@@ -84,6 +84,8 @@ fn open(folder: &Path) -> Journal {
 
 /// The work of the process in the namespace, in a folder on a file system of 4 MiB.
 fn work(folder: &Path) {
+    let state = bridge_files::StateFolder::of_data_dir(folder);
+    assert!(block_on(state.replace("document", None, Some("0"))).unwrap());
     let journal = open(&folder.join("data"));
     let stored = fill(&journal);
     assert!(stored.len() > 1_000, "only {} messages", stored.len());
@@ -127,6 +129,11 @@ fn work(folder: &Path) {
     };
     assert_eq!(filled.kind(), std::io::ErrorKind::StorageFull);
     assert!(taken >= 2 * options().reserve_bytes, "only {taken} bytes");
+    // A document of the state folder can still change, again and again.
+    for (old, new) in [("0", "longer"), ("longer", "2"), ("2", "3")] {
+        while other.write(&[0; 4096]).is_ok() {}
+        assert!(block_on(state.replace("document", Some(old), Some(new))).unwrap());
+    }
     fill(&journal);
     journal.resume(&key());
     assert!(matches!(try_put(&journal, 1), Err(StoreError::Full { .. })));

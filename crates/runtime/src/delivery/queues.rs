@@ -2,7 +2,6 @@
 //! queues that were reassigned to it. Nothing is copied (decision 52).
 
 mod names;
-mod newest;
 mod record;
 
 use std::borrow::Cow;
@@ -12,14 +11,14 @@ use std::sync::atomic::Ordering;
 
 use bridge_core::{
     BindingKey, DeadLetterSelector, DeliveryStore, MemoryBudget, Move, MoveResult, PutTarget,
-    QueueId, QueueOwnership, ReadFrom, ReadLimit, Reason, RetainedTimes, Seq, Store, StoreFuture,
-    StoreUsage, StoredEntry, StoredMessage, Timestamp, Topic, View,
+    QueueId, QueueOwnership, ReadFrom, ReadLimit, Reason, RetainedKey, RetainedRecords,
+    RetainedStore, Seq, Store, StoreFuture, StoreUsage, StoredEntry, StoredMessage, Timestamp,
+    Topic, View,
 };
 use futures_util::future::{join_all, try_join_all};
 use parking_lot::RwLock;
 
 pub use self::names::QueueNames;
-pub(crate) use self::newest::NewestValues;
 pub use self::record::{QueueRecord, QueueRecorder};
 use crate::memory::RuntimeMemory;
 
@@ -32,8 +31,8 @@ pub(crate) struct SharedNames(Arc<RwLock<Arc<QueueNames>>>);
 pub(crate) struct BindingQueues {
     pub(crate) store: Arc<dyn Store>,
     pub(crate) names: SharedNames,
-    /// The retained messages that were offered to each session while a binding is retired.
-    pub(crate) offered: NewestValues,
+    /// The records of the store, or records in memory if the store keeps none.
+    pub(crate) retained: Arc<RetainedRecords>,
     pub(crate) memory: Arc<RuntimeMemory>,
 }
 
@@ -99,23 +98,25 @@ impl BindingQueues {
         })
     }
 
-    /// Records a retained message that is offered for `queue`. Returns whether it has to be sent
-    /// without its retain flag. That is the case if the queue is retired, and another binding has
-    /// sent a newer retained message of the topic to the same session.
+    /// Records a retained message that is offered for `queue` at the time `now`. Returns whether it has to
+    /// be sent without its retain flag. That is the case if the queue is retired, and another binding has
+    /// offered a newer retained message of the topic to the same session.
     pub(crate) fn offer_value(
         &self,
         queue: &BindingKey,
         topic: &Topic,
         received: Timestamp,
+        now: impl FnOnce() -> Timestamp,
     ) -> bool {
-        let names = self.names.current();
-        let place = || (QueueId::of(queue).map(|id| id.session), topic);
+        let (names, session) = (self.names.current(), QueueId::session_of(queue));
+        if !(names.retired.iter()).any(|it| QueueId::session_of(it) == session) {
+            return false;
+        }
+        let key = RetainedKey::of_queue(queue, topic);
         if names.retired.contains(queue) {
-            return self.offered.get(place()) >= Some(received);
+            return self.retained.received(key) > Some(received);
         }
-        if !names.retired.is_empty() {
-            self.offered.insert(place(), received);
-        }
+        self.retained.note(key, received, now());
         false
     }
 
@@ -201,7 +202,9 @@ impl DeliveryStore for BindingQueues {
         let mut all = StoreUsage::default();
         self.each(binding, |name| all += self.store.usage(name));
         let step_state = self.memory.steps.durable.used.load(Ordering::Relaxed);
-        let others = step_state + self.memory.tables.load(Ordering::Relaxed);
+        let others = step_state
+            + self.memory.tables.load(Ordering::Relaxed)
+            + self.retained.usage().records * MemoryBudget::RETAINED_RECORD_BYTES;
         let total =
             self.store.resources().indexed_entries() + MemoryBudget::as_index_entries(others);
         self.memory.index().restrict(&mut all, total);
@@ -212,7 +215,7 @@ impl DeliveryStore for BindingQueues {
         self.store.flush()
     }
 
-    fn retained_times(&self) -> &dyn RetainedTimes {
+    fn retained_store(&self) -> &dyn RetainedStore {
         self
     }
 
@@ -221,20 +224,21 @@ impl DeliveryStore for BindingQueues {
     }
 }
 
-impl RetainedTimes for BindingQueues {
-    /// Records the time in each queue of the binding, because a dead letter from any of them may be
-    /// redriven later.
+impl RetainedStore for BindingQueues {
+    fn records(&self) -> Option<&Arc<RetainedRecords>> {
+        Some(&self.retained)
+    }
+
     fn retained(
         &self,
         binding: &BindingKey,
         topic: &Topic,
         received: Timestamp,
+        now: Timestamp,
     ) -> Option<StoreFuture<()>> {
-        let noted = self.each(binding, |name| {
-            self.store.retained_times().retained(name, topic, received)
-        });
-        let noted: Vec<_> = noted.into_iter().flatten().collect();
-        (!noted.is_empty()).then(|| Box::pin(async { try_join_all(noted).await.map(drop) }) as _)
+        let names = self.names.current();
+        let queue = self.resolve(&names, binding);
+        (self.store.retained_store()).retained(&queue, topic, received, now)
     }
 
     fn has_newer(&self, binding: &BindingKey, topic: &Topic, message: &StoredMessage) -> bool {
@@ -248,7 +252,7 @@ impl RetainedTimes for BindingQueues {
         let late = may_be_late.then(|| message.clone().redriven(message.id));
         let message = late.as_ref().unwrap_or(message);
         self.any(binding, |name| {
-            self.store.retained_times().has_newer(name, topic, message)
+            self.store.retained_store().has_newer(name, topic, message)
         })
     }
 
@@ -260,10 +264,12 @@ impl RetainedTimes for BindingQueues {
     ) -> Option<StoreFuture<bool>> {
         let lookups = self.each(binding, |name| {
             self.store
-                .retained_times()
+                .retained_store()
                 .look_up_newer(name, topic, message)
         });
-        any_is_newer(lookups.into_iter().flatten())
+        let lookups: Vec<_> = lookups.into_iter().flatten().collect();
+        let any = |lookups| async { Ok(try_join_all(lookups).await?.contains(&true)) };
+        (!lookups.is_empty()).then(|| Box::pin(any(lookups)) as _)
     }
 }
 
@@ -325,11 +331,4 @@ const fn binding_of(change: &mut Move) -> &mut BindingKey {
     | Move::Redrive { binding, .. }
     | Move::Delete { binding, .. }) = change;
     binding
-}
-
-/// Combines several results of [`RetainedTimes::look_up_newer`].
-pub fn any_is_newer(lookups: impl Iterator<Item = StoreFuture<bool>>) -> Option<StoreFuture<bool>> {
-    let lookups: Vec<_> = lookups.collect();
-    let any = |lookups| async { Ok(try_join_all(lookups).await?.contains(&true)) };
-    (!lookups.is_empty()).then(|| Box::pin(any(lookups)) as _)
 }

@@ -15,8 +15,8 @@ use std::time::Duration;
 
 use bridge_core::{
     AdmissionError, Answer, Answers, BoxFuture, DeliveryStore, LinkState, Move, MoveResult,
-    Outgoing, Publication, Quantity, ReadLimit, Seq, Sink, StoreError, StoreFuture, StoredEntry,
-    StoredMessage, Timestamp, Topic, Unanswered, View,
+    Outgoing, Publication, Quantity, ReadLimit, RetainedKey, Seq, Sink, StoreError, StoreFuture,
+    StoredEntry, StoredMessage, Timestamp, Topic, Unanswered, View,
 };
 use bridge_trail::Trail;
 use futures_util::future::{FutureExt, OptionFuture, Shared};
@@ -358,12 +358,13 @@ impl<'a> BindingWorker<'a> {
         let mut lookup = None;
         if outgoing.message.retain {
             let newer = |topic: &Topic, message: &StoredMessage| {
-                store.retained_times().has_newer(key, topic, message) || {
-                    lookup = store.retained_times().look_up_newer(key, topic, message);
+                store.retained_store().has_newer(key, topic, message) || {
+                    lookup = store.retained_store().look_up_newer(key, topic, message);
                     false
                 }
             };
-            let at_session = |received| store.offer_value(key, &outgoing.message.topic, received);
+            let (topic, now) = (&outgoing.message.topic, || self.binding.clock.wall());
+            let at_session = |received| store.offer_value(key, topic, received, now);
             outgoing.message.retain = !lane.is_overtaken(handle, newer, at_session);
         }
         if let Some(has_newer) = lookup.filter(|_| outgoing.message.retain) {
@@ -448,7 +449,12 @@ impl<'a> BindingWorker<'a> {
         token: Option<SettlementToken>,
     ) {
         let (store, key) = (&self.binding.store, &self.binding.queue_key);
-        let shared = store.retained_times().retained(key, topic, received);
+        let now = self.binding.clock.wall();
+        if self.sink.save_interval().is_some() {
+            // A crash of the destination may lose this message, so the record is always needed.
+            (store.retained).note(RetainedKey::of_queue(key, topic), received, now);
+        }
+        let shared = store.retained_store().retained(key, topic, received, now);
         self.store.flush.take_if(|flush| flush.peek().is_some());
         match (token, shared, &self.store.flush) {
             (None, ..) => return,

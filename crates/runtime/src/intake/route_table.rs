@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, Delivery, FilterTrie, Name, RetainedReplay, StepArrivalKind, StoredMessage, Topic,
+    BindingKey, Delivery, FilterTrie, Name, RecordSequence, RetainedKey, RetainedRecords,
+    RetainedReplay, StepArrivalKind, StoredMessage, Timestamp, Topic,
 };
 use bridge_trail::{ReceiveKind, TrailKey};
 
 use crate::delivery::binding::RunningBinding;
 use crate::delivery::binding::in_one_order;
-use crate::delivery::queues::NewestValues;
 use crate::steps::{BindingSteps, EmittedResult, RouteState, RouteSteps};
 use crate::telemetry::unrouted::UnroutedMessages;
 use crate::topology::{DrainStage, RetirementProgress, Topology};
@@ -29,7 +29,7 @@ pub(super) struct RouteTable {
     drains: bool,
     /// Whether a route moves to this session or away from it.
     has_moves: bool,
-    moved_values: Arc<NewestValues>,
+    moved_values: Arc<RetainedRecords>,
     unrouted: Arc<UnroutedMessages>,
     /// The index of the route of each queue. A binding may be renamed before this table is replaced.
     route_indexes: BTreeMap<BindingKey, usize>,
@@ -293,11 +293,11 @@ impl RouteTable {
             return;
         }
         let is_outdated = |binding: &Arc<RunningBinding>| {
-            let place = (&binding.queue_key, &delivery.message.topic);
             let new = self
                 .new_session(binding)
                 .filter(|new| **new != self.session);
-            new.is_some_and(|new| self.moved_values.get((new, place)).is_some())
+            let key = new.map(|new| moved_key(new, binding, &delivery.message.topic));
+            key.is_some_and(|key| self.moved_values.get(key).is_some())
         };
         delivery.message.retain = !bindings.iter().all(is_outdated);
     }
@@ -316,9 +316,8 @@ impl RouteTable {
             .iter()
             .filter(|it| self.new_session(it) == Some(&self.session))
         {
-            let place = (&binding.queue_key, &stored.message.topic);
-            self.moved_values
-                .insert((&self.session, place), stored.received);
+            let key = moved_key(&self.session, binding, &stored.message.topic);
+            (self.moved_values).note(key, stored.received, stored.received);
         }
     }
 
@@ -351,6 +350,25 @@ impl RouteTable {
         });
     }
 
+    /// Removes the bindings that have not written the topic of `stored` since `since`. Steps may change
+    /// the topic, so a binding with steps stays.
+    pub(super) fn keep_writers(
+        &self,
+        since: Timestamp,
+        stored: &StoredMessage,
+        bindings: &mut Vec<Arc<RunningBinding>>,
+    ) {
+        bindings.retain(|binding| {
+            let records = &binding.store.retained;
+            let config = binding.config();
+            let topic = config.spec.destination_topic(stored, &config.key.route);
+            let key = topic.map(|topic| RetainedKey::of_queue(&binding.queue_key, &topic));
+            let record = key.and_then(|key| records.get(key));
+            let changed = record.map_or_else(|| records.usage().forgotten, |it| it.sequence);
+            changed >= RecordSequence::at(since) || self.steps_of(binding).is_some()
+        });
+    }
+
     /// Removes the bindings that do not get a replay. Returns whether it counts as skipped.
     pub(super) fn keep_receivers(
         &self,
@@ -368,4 +386,9 @@ impl RouteTable {
         });
         bindings.len() < before
     }
+}
+
+/// The key of a topic that `binding` has got from the new session of a move.
+fn moved_key(new_session: &Name, binding: &RunningBinding, topic: &Topic) -> RetainedKey {
+    RetainedKey::new(&format!("{new_session} {}", binding.queue_key), topic)
 }

@@ -2,22 +2,25 @@
 //! send them again. For the design see `docs/src/design-mqtt.md#retained-messages`.
 
 mod record;
+mod save_interval;
 
 use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Clock, DeliveryStore, FetchPurpose, LinkState, Name, RetainedError, RetainedRequest, Sink,
-    Source, SourceState, Timestamp, TopicFilter,
+    Clock, DeliveryStore, FetchPurpose, LinkState, Name, RetainedError, RetainedRequest,
+    RetainedUsage, Sink, Source, SourceState, Timestamp, TopicFilter,
 };
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
 pub(crate) use self::record::RestoreRecord;
 use self::record::RestoreStage;
+pub(crate) use self::save_interval::SaveIntervalRepair;
+use crate::telemetry::condition::RECENT;
 use crate::topology::{SharedTopology, Topology};
-use crate::{ConditionType, ReplayPolicy, RetainPolicy, RouteSpec, Symptom};
+use crate::{BindingSpec, ConditionType, ReplayPolicy, RetainPolicy, RouteSpec, Symptom};
 
 /// How often a restore checks whether it can begin.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -49,13 +52,14 @@ pub(crate) struct Restorer {
 impl Restorer {
     /// Restores the retained messages after each loss other than `handled`, and finishes a restore that
     /// the record names. Returns only if the destination wants no restores.
-    pub(crate) async fn run(self, mut handled: Option<Duration>) {
+    pub(crate) async fn run(&self, mut handled: Option<Duration>) {
         if !self.sink.restores_retained() {
             return self.give_up().await;
         }
         let started = self.clock.monotonic();
         let (mut in_a_row, mut latest) = (0_u32, Duration::ZERO);
-        // The latest restore has left these out, because the source had not granted them.
+        // The latest restore has left these out, because the source had not granted them, or
+        // because their route was retired.
         let mut left_out: Vec<TopicFilter> = Vec::new();
         // The record is read once for each connection.
         let mut read_for = None;
@@ -166,7 +170,7 @@ impl Restorer {
     }
 
     /// Fetches the retained messages, as soon as that is possible. Returns the loss that this has
-    /// repaired, and the filters that it has left out because the source refuses them.
+    /// repaired, and the filters that it has left out.
     async fn restore(
         &self,
         started: Duration,
@@ -178,8 +182,8 @@ impl Restorer {
             // At the first connection, the destination still has the messages of its own backlog.
             had_backlog |= self.until_source_is_up_to_date().await && !is_first;
             let lost = self.sink.state_lost();
-            let Some((source, mut request, has_steps)) = self.request(lost) else {
-                if self.is_retired_two_way() {
+            let Some((source, mut request, has_steps)) = self.request(|_| true) else {
+                if !self.retired_two_way().is_empty() {
                     sleep(GRANT_POLL_INTERVAL).await;
                     continue;
                 }
@@ -189,10 +193,11 @@ impl Restorer {
             // unrequested replay of messages that they have seen, so fetch anyway if there are
             // steps. The time of the loss is unknown if another process has noticed it. And a replay
             // may have come before a backlog had brought its messages to the source.
-            request
-                .unless_sent_since
-                .take_if(|lost| is_interrupted || had_backlog || (has_steps && *lost > started));
-            let done = (lost, refused_of(&*source, &request.filters));
+            request.unless_sent_since =
+                lost.filter(|at| !(is_interrupted || had_backlog || (has_steps && *at > started)));
+            let mut left_out = refused_of(&*source, &request.filters);
+            left_out.extend(self.retired_two_way());
+            let done = (lost, left_out);
             match fetch(&*source, request, has_steps).await {
                 Ok(0) | Err(RetainedError::Unsupported | RetainedError::Shared) => return done,
                 Ok(values) => {
@@ -230,33 +235,44 @@ impl Restorer {
         }
     }
 
-    /// Whether a retired two-way route connects the two sessions. When such a route is used again,
-    /// its fetch leaves out the messages that have come from the destination. So the restore is still needed.
-    fn is_retired_two_way(&self) -> bool {
+    /// The filters of the retired two-way routes between the two sessions. When such a route is used again,
+    /// its fetch leaves out the messages that have come from the destination. So it still needs the restore.
+    fn retired_two_way(&self) -> Vec<TopicFilter> {
         let topology = self.topology.current();
-        let is_retired = topology.in_order().any(|(route, spec, _)| {
-            (&route.source, &spec.sink) == (&self.source, &self.destination)
-                && (route.retired || spec.retired)
+        let retired = topology.in_order().filter(|(route, spec, _)| {
+            self.connects(route, spec) && is_two_way(route) && (route.retired || spec.retired)
         });
-        is_retired && self.way_back(&topology).is_some()
+        let filters = retired.flat_map(|(route, ..)| filters_of(route));
+        (filters.filter(|_| self.way_back(&topology).is_some())).collect()
     }
 
-    /// Whether the source is connected, and no longer refuses one of `filters`.
+    fn connects(&self, route: &RouteSpec, binding: &BindingSpec) -> bool {
+        (&route.source, &binding.sink) == (&self.source, &self.destination)
+    }
+
+    /// Whether one of `filters` can be fetched now: a route uses it, and the source does not refuse it.
     fn is_any_granted(&self, filters: &[TopicFilter]) -> bool {
-        let topology = self.topology.current();
-        topology.source(&self.source).is_some_and(|source| {
-            source.state() != SourceState::Down
-                && refused_of(&**source, filters).len() < filters.len()
-        })
+        let Some((source, request, _)) = self.request(|_| true) else {
+            return false;
+        };
+        let (refused, retired) = (refused_of(&*source, filters), self.retired_two_way());
+        let is_used = |filter: &TopicFilter| request.filters.iter().any(|it| it.overlaps(filter));
+        source.state() != SourceState::Down
+            && (filters.iter())
+                .any(|it| is_used(it) && !refused.contains(it) && !retired.contains(it))
     }
 
-    /// The request for the bindings that retain messages at the destination, and whether one of
-    /// them has steps; `None` if there are none.
-    fn request(&self, lost: Option<Duration>) -> Option<(Arc<dyn Source>, RetainedRequest, bool)> {
+    /// The request for those bindings of the chosen routes that retain messages at the destination, and
+    /// whether one of them has steps; `None` if there are none.
+    fn request(
+        &self,
+        is_chosen: impl Fn(&RouteSpec) -> bool,
+    ) -> Option<(Arc<dyn Source>, RetainedRequest, bool)> {
         let topology = self.topology.current();
         let (mut filters, mut bindings, mut has_steps) = (Vec::new(), Vec::new(), false);
         for (route, spec, binding) in topology.in_order() {
-            if (&route.source, &spec.sink) == (&self.source, &self.destination)
+            if self.connects(route, spec)
+                && is_chosen(route)
                 && route.retained_replays != ReplayPolicy::Skip
                 && !(route.retired || spec.retired)
                 && spec.retain != RetainPolicy::Never
@@ -270,7 +286,8 @@ impl Restorer {
         let request = RetainedRequest {
             filters,
             bindings: bindings.into(),
-            unless_sent_since: lost,
+            unless_sent_since: None,
+            written_since: None,
             purpose: FetchPurpose::Restore,
         };
         (!request.bindings.is_empty()).then(|| (source.clone(), request, has_steps))
@@ -360,6 +377,7 @@ pub async fn resync(source: &dyn Source, route: &RouteSpec) -> Result<u64, Retai
         filters: filters_of(route).collect(),
         bindings: route.keys().collect(),
         unless_sent_since: None,
+        written_since: None,
         purpose: FetchPurpose::Resync,
     };
     fetch(source, request, route.has_steps()).await
@@ -396,6 +414,19 @@ pub(crate) fn unrecognised_replays(topology: &Topology) -> impl Iterator<Item = 
         let symptom = Symptom::new(ConditionType::ReplaysUnrecognised, summary);
         Some(symptom.because(cause).of_session(&route.source))
     })
+}
+
+/// The condition that the records of retained topics have recently reached their limit.
+pub(crate) fn retained_records_full(usage: RetainedUsage, now: Timestamp) -> Option<Symptom> {
+    usage.overflowed_at.filter(|at| now.since(*at) < RECENT)?;
+    let summary = "the bridge has forgotten the older half of its records of retained topics";
+    let cause = format!("the memory budget has room for {} records", usage.limit);
+    Some(Symptom::new(ConditionType::RetainedRecordsFull, summary).because(cause))
+}
+
+/// Whether the session of a route also publishes to the topics that the route reads.
+fn is_two_way(route: &RouteSpec) -> bool {
+    route.subscriptions.iter().any(|asked| asked.no_local)
 }
 
 /// The topic filters of a route.

@@ -124,6 +124,7 @@ async fn fetch_values(topology: &Topology, is_chosen: impl Fn(&RouteSpec, &Bindi
             filters: filters_of(route).collect(),
             bindings: chosen.map(|(key, _)| key).collect(),
             unless_sent_since: None,
+            written_since: None,
             purpose: FetchPurpose::AfterBacklog,
         };
         let is_needed = !route.retired

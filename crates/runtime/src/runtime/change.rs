@@ -16,7 +16,7 @@ use crate::RouteSpec;
 use crate::delivery::binding::RunningBinding;
 use crate::delivery::lane::LaneConfig;
 use crate::delivery::worker;
-use crate::reconcile::restore::{RestoreRecord, Restorer};
+use crate::reconcile::restore::{RestoreRecord, Restorer, SaveIntervalRepair};
 use crate::reconcile::retirement;
 use crate::steps::{BindingSteps, RouteState, RouteSteps, StateWriter};
 use crate::topology::Topology;
@@ -60,6 +60,7 @@ impl Runtime {
         };
         if routes.iter().any(|route| route.moved_from.is_some()) {
             topology.moved_values = before.moved_values.clone();
+            (topology.moved_values).set_limit(self.store.memory.budget.retained_records() / 2);
         }
         self.handle.use_names(&routes);
         let names = self.overview.topology.names.current();
@@ -115,9 +116,6 @@ impl Runtime {
             topology.removed.push(binding.clone());
         }
         topology.sinks = sinks;
-        if topology.retired().next().is_none() {
-            self.store.offered.clear();
-        }
         let bindings = topology.bindings.len() + topology.removed.len();
         self.store.memory.set_bindings(bindings);
         let gone = before.sources.keys();
@@ -246,9 +244,12 @@ impl Runtime {
                 clock: self.overview.clock.clone(),
                 record: RestoreRecord::new(store.clone(), source_id, &sink_id),
             };
+            let repair = SaveIntervalRepair::new(self.store.retained.clone(), source_id, &sink_id);
             // A new binding gets the retained messages anyway, so an earlier loss needs no restore.
-            let work = restorer.run(sink.state_lost().filter(|_| is_kept));
-            let guard = self.spawn(work);
+            let handled = sink.state_lost().filter(|_| is_kept);
+            let guard = self.spawn(async move {
+                tokio::join!(restorer.run(handled), repair.keep_repairing(&restorer));
+            });
             self.restorers.insert(pair, guard);
         }
     }

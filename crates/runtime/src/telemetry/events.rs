@@ -262,10 +262,7 @@ impl EventSource {
         }
         // A lost status needs no repetition: each new connection gets the present one.
         let qos = QoS::AtMostOnce;
-        let replay = (due.len() < all).then(|| RetainedReplay {
-            bindings: Some(due.into()),
-            qos,
-        });
+        let replay = (due.len() < all).then(|| RetainedReplay::new(Some(due.into()), qos));
         let payload = schedule.payload(facts, settings, self.clock.wall());
         let message = |topic| Message {
             qos,
@@ -313,10 +310,7 @@ impl EventSource {
             if is_known && new.is_empty() {
                 continue;
             }
-            let replay = is_known.then(|| RetainedReplay {
-                bindings: Some(new.clone()),
-                qos: QoS::AtLeastOnce,
-            });
+            let replay = is_known.then(|| RetainedReplay::new(Some(new.clone()), QoS::AtLeastOnce));
             self.publish(
                 &format!("sessions/{name}"),
                 (replay, Receipt::NONE),

@@ -168,6 +168,7 @@ pub fn journal_options(config: &Config) -> JournalOptions {
     let mut options = JournalOptions {
         // An archive that is off now may be turned on again.
         keeps_retained_times: config.archive.is_some() || config.data_dir.join(ARCHIVE).exists(),
+        retained_records: config.memory.retained_records(),
         ..JournalOptions::default()
     };
     if let Some(budget) = DiskBudget::measure(config) {

@@ -17,8 +17,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, BoxFuture, Clock, Name, PeerQueues, Permit, Replicas, StateStore, Store,
-    StoreError, process_task,
+    BindingKey, BoxFuture, Clock, Name, PeerQueues, Permit, Replicas, RetainedStore as _,
+    StateStore, Store, StoreError, process_task,
 };
 use bridge_lease::{LeaseClaim, LeaseKeeper, LeaseOwner as Holder, LeaseStore, LeaseStoreError};
 use bridge_queue::LockedFolder;
@@ -132,15 +132,21 @@ impl Replica {
         };
         let store = |owner, permit: Arc<dyn Permit>| {
             let (database, clock) = (database.queues.clone(), clock.clone());
-            let store = SharedStore::new(database, owner, permit, clock);
-            store.limit_memory(config.memory);
-            Arc::new(store)
+            SharedStore::new(database, owner, permit, clock)
         };
-        let pair = |permit| store(owner(config.bridge_id.to_string(), true), permit);
+        let own = store(owner(name.to_string(), false), keeper.clone());
+        if let Some(records) = own.records() {
+            records.set_limit(config.memory.retained_records());
+        }
+        let pair = exclusive_permit.map(|permit| {
+            let mut pair = store(owner(config.bridge_id.to_string(), true), permit);
+            pair.share_retained(&own);
+            Arc::new(pair)
+        });
         let queues = Arc::new(ReplicaQueues {
             owner: owner(name.to_string(), false),
-            own: store(owner(name.to_string(), false), keeper.clone()),
-            pair: exclusive_permit.map(pair),
+            own: Arc::new(own),
+            pair,
             exclusive: RwLock::new(exclusive(config, &BTreeSet::new())),
             names: RwLock::default(),
             // No lease can have this name.

@@ -1,11 +1,17 @@
 //! The documents of a [`StateStore`] as files in a folder.
 
 use std::fs::{self, File};
-use std::io::{self};
+use std::io::{self, Write as _};
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
 use bridge_core::{BoxFuture, StateStore, StoreError};
+use rustix::fs::{CWD, RenameFlags, renameat_with};
+
+/// The file whose space lets a document change on a full disk.
+const SPARE: &str = ".spare";
+/// Its smallest length, which is one block of most file systems.
+const SPARE_BYTES: usize = 4_096;
 
 /// A folder with one file for each document. Several processes may use it at once.
 #[derive(Debug, Clone)]
@@ -67,7 +73,7 @@ impl StateFolder {
             return Ok(false);
         }
         if let Some(new) = new {
-            crate::replace::replace(&path, new.as_bytes())?;
+            self.replace_file(&path, new.as_bytes())?;
         } else if old.is_some() {
             fs::remove_file(path)?;
         }
@@ -75,6 +81,36 @@ impl StateFolder {
             File::open(folder)?.sync_all()?;
         }
         Ok(true)
+    }
+
+    /// Replaces a file atomically. On a full disk, the content is written into the [`SPARE`] file, and the
+    /// old file becomes the next spare one.
+    fn replace_file(&self, path: &Path, content: &[u8]) -> io::Result<()> {
+        let spare = self.path.join(SPARE);
+        match crate::replace::replace(path, content) {
+            Err(error) if is_full(&error) && path.exists() && spare.exists() => {
+                let mut file = File::options().write(true).open(&spare)?;
+                file.write_all(content)?;
+                file.set_len(content.len() as u64)?;
+                file.sync_all()?;
+                Ok(renameat_with(
+                    CWD,
+                    &spare,
+                    CWD,
+                    path,
+                    RenameFlags::EXCHANGE,
+                )?)
+            }
+            // A longer document needs a longer spare file. Without one, only a full disk is a problem.
+            Ok(()) if fs::metadata(&spare).map_or(0, |it| it.len()) < 2 * content.len() as u64 => {
+                drop(crate::replace::replace(
+                    &spare,
+                    &vec![0; SPARE_BYTES.max(4 * content.len())],
+                ));
+                Ok(())
+            }
+            result => result,
+        }
     }
 
     fn error(&self, action: &'static str, name: &str, error: &io::Error) -> StoreError {
@@ -105,6 +141,11 @@ impl StateStore for StateFolder {
             written.map_err(|error| folder.error("write", &name, &error))
         }))
     }
+}
+
+fn is_full(error: &io::Error) -> bool {
+    use io::ErrorKind::{QuotaExceeded, StorageFull};
+    matches!(error.kind(), StorageFull | QuotaExceeded)
 }
 
 /// Damaged bytes become replacement characters, so that the document can still be replaced.

@@ -390,6 +390,11 @@ impl<C> Client<C> {
         self.progress.pings()
     }
 
+    /// When the broker has last sent something on the latest connection.
+    pub const fn last_received(&self) -> Duration {
+        self.keep_alive.last_received()
+    }
+
     /// Whether the broker has read all messages and pings, as far as they have answers.
     pub fn is_confirmed(&self) -> bool {
         self.progress.is_confirmed()

@@ -46,7 +46,6 @@ use crate::storage::{SimJournal, SimStore};
 use crate::surroundings::Surroundings;
 use crate::trace::Trace;
 pub use changes::ReloadAnswer;
-use two_way::ValuesFiles;
 
 /// The id of the bridge.
 const BRIDGE_ID: &str = "bridge";
@@ -100,8 +99,6 @@ pub struct Bridge {
     chance: SeededRng,
     /// The present file of a world with a two-way route.
     two_way: Option<TwoWayFile>,
-    /// The files in which the sessions save their retained messages.
-    values_files: Arc<ValuesFiles>,
     routes: Vec<RouteSpec>,
     session_ids: BTreeMap<Name, Name>,
     removed: BTreeSet<String>,
@@ -383,7 +380,6 @@ impl Bridge {
             disk_budget: plan.disk_budget,
             chance: SeededRng::new(plan.seed),
             two_way: TwoWayFile::of(plan),
-            values_files: Arc::default(),
             routes,
             session_ids: BTreeMap::new(),
             removed: BTreeSet::new(),
@@ -510,7 +506,7 @@ impl Bridge {
             let network = Network::Embedded(uplink.clone());
             let session = SessionConfig {
                 network,
-                values_file: self.values_file(session, uplink),
+                values_file: None,
                 ..session.clone()
             };
             (name.clone(), Arc::new(session) as _)

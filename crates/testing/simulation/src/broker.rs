@@ -8,7 +8,7 @@ mod policy;
 mod record;
 mod session;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -41,12 +41,20 @@ pub struct SimBroker {
     connected: Notify,
 }
 
+/// How often a broker saves its retained messages, in the worlds where that matters.
+pub const SAVE_INTERVAL: Duration = Duration::from_secs(20);
+
+/// A retained message, with the time at which it was published.
+type SimRetained = (Instant, RawPublish);
+
 #[derive(Debug)]
 struct SimBrokerState {
     policy: Policy,
     sessions: BTreeMap<String, BrokerSession>,
-    /// The retained messages by topic, with the time at which they were published.
-    retained: BTreeMap<String, (Instant, RawPublish)>,
+    /// The retained messages by topic.
+    retained: BTreeMap<String, SimRetained>,
+    /// The recent changes of `retained`, each with the message that it has replaced.
+    replaced: VecDeque<(Instant, String, Option<SimRetained>)>,
     /// For each `$share` filter, the client id that has got its latest message.
     turns: BTreeMap<String, String>,
     /// The number of connections so far.
@@ -64,6 +72,7 @@ impl SimBroker {
                 policy,
                 sessions: BTreeMap::new(),
                 retained: BTreeMap::new(),
+                replaced: VecDeque::new(),
                 turns: BTreeMap::new(),
                 connections: 0,
                 record: Record::default(),
@@ -132,6 +141,19 @@ impl SimBroker {
         }
     }
 
+    /// Restarts the broker with its sessions, and with the retained messages that it had a
+    /// [`SAVE_INTERVAL`] ago. The caller cuts the connections in the network.
+    pub fn return_to_save(&self) {
+        self.restart(true);
+        let mut state = self.state();
+        for (at, topic, before) in std::mem::take(&mut state.replaced).into_iter().rev() {
+            if at.elapsed() < SAVE_INTERVAL {
+                state.retained.remove(&topic);
+                state.retained.extend(before.map(|it| (topic, it)));
+            }
+        }
+    }
+
     /// Restarts the broker process. Without `keeping`, it loses its sessions and retained messages.
     /// The caller cuts the connections in the network.
     pub fn restart(&self, keeping: bool) {
@@ -147,6 +169,7 @@ impl SimBroker {
                 session.end(record);
             }
             state.retained.clear();
+            state.replaced.clear();
             let emptied = (Instant::now(), RetainedChange::Emptied);
             state.record.retained.push(emptied);
         }
@@ -235,13 +258,16 @@ impl SimBrokerState {
             by_bridge,
         };
         self.record.retained.push((Instant::now(), change));
-        if publish.payload.is_empty() {
-            self.retained.remove(&publish.topic);
+        let (topic, now) = (publish.topic.clone(), Instant::now());
+        let before = if publish.payload.is_empty() {
+            self.retained.remove(&topic)
         } else {
-            let topic = publish.topic.clone();
-            self.retained
-                .insert(topic, (Instant::now(), publish.clone()));
+            self.retained.insert(topic.clone(), (now, publish.clone()))
+        };
+        while (self.replaced.front()).is_some_and(|(at, ..)| *at + SAVE_INTERVAL <= now) {
+            self.replaced.pop_front();
         }
+        self.replaced.push_back((now, topic, before));
     }
 }
 

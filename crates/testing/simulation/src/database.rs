@@ -473,18 +473,17 @@ impl QueueDatabase for DatabaseLine {
     fn retained_at<'a>(
         &'a self,
         _: &'a QueueOwner,
-        binding: &'a BindingKey,
-        topic: &'a bridge_core::Topic,
+        key: bridge_core::RetainedKey,
     ) -> BoxFuture<'a, Result<Option<bridge_core::Timestamp>, StoreError>> {
-        Box::pin(self.query(|tables| tables.retained_at(binding, topic)))
+        Box::pin(self.query(move |tables| tables.retained_at(key)))
     }
 
     fn retained<'a>(
         &'a self,
         _: &'a QueueOwner,
         _: Option<u64>,
-        _: u64,
+        limit: u64,
     ) -> BoxFuture<'a, Result<RetainedUpdates, StoreError>> {
-        Box::pin(self.query(Tables::retained))
+        Box::pin(self.query(move |tables| tables.retained(limit)))
     }
 }

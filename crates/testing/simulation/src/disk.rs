@@ -34,9 +34,10 @@ impl FreeSpace {
 }
 
 impl StateHost for FreeSpace {
-    fn admit(&self, writes: bool) -> BoxFuture<'_, Result<(), StoreError>> {
+    /// A full state folder can still change its documents, because it has a spare file.
+    fn admit(&self, creates: bool) -> BoxFuture<'_, Result<(), StoreError>> {
         let place = "the simulated disk".to_owned();
-        Box::pin(ready(if writes && self.is_full() {
+        Box::pin(ready(if creates && self.is_full() {
             Err(StoreError::Full { place })
         } else {
             Ok(())

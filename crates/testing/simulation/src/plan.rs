@@ -190,6 +190,8 @@ pub enum Trouble {
     Held(&'static str, Direction),
     /// A broker restarts. The flag says whether it keeps its sessions and retained messages.
     Restart(&'static str, bool),
+    /// A broker crashes, and returns with its sessions and the retained messages of its last save.
+    OlderSave(&'static str),
     /// A broker refuses some messages.
     Denied(&'static str, Rule),
     /// A broker refuses some messages forever.
@@ -270,6 +272,7 @@ impl Trouble {
             | Self::Cut(host)
             | Self::Held(host, _)
             | Self::Restart(host, _)
+            | Self::OlderSave(host)
             | Self::Denied(host, _)
             | Self::DeniedForGood(host, _)
             | Self::Slow(host, _)

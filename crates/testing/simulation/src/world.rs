@@ -229,6 +229,10 @@ impl Surroundings {
                     broker.restart(*keeping);
                 }
             }
+            Trouble::OlderSave(host) if begins => {
+                network.cut(host);
+                self.brokers[host].return_to_save();
+            }
             Trouble::Denied(host, rule) | Trouble::DeniedForGood(host, rule) if begins => {
                 broker(host, &|policy| policy.rules.push(rule.clone()));
             }

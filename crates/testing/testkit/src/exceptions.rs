@@ -40,6 +40,7 @@ pub enum Exception {
     RetainedAfterTakeover,
     RetainedRestoreInterrupted,
     RetainedDuringRestore,
+    RetainedOlderSave,
 
     DuplicateAfterLostConnection,
     DuplicateFromSource,
@@ -64,10 +65,6 @@ pub enum Exception {
     TrailAfterKill,
     TrailOnFullDisk,
     ConditionLate,
-
-    KnownTwoWayUnrecorded,
-    KnownTwoWayLateReplay,
-    KnownTwoWayRefused,
 }
 
 /// How often a judge has used each exception.

@@ -16,7 +16,7 @@ use tokio::time::timeout;
 
 use super::rate_limiter::RateLimiter;
 use crate::SessionConfig;
-use crate::retained::echoes::{RetainedDigest, RetainedEchoes};
+use crate::retained::echoes::{RetainedOffer, TwoWayTopics};
 use crate::stats::Counters;
 
 /// One client of a broker, over all of its connections.
@@ -45,12 +45,12 @@ pub(crate) struct SharedClient {
 /// The receiver of an answer from the broker.
 #[derive(Debug)]
 pub(crate) enum ResponseSlot {
-    /// For a message that the session forwards, with its place in the window. The echoes learn the
-    /// answer to a retained message.
+    /// For a message that the session forwards, with its place in the window. The record of a
+    /// two-way topic learns the answer to a retained message.
     Message(
         Reply,
         OwnedSemaphorePermit,
-        Option<(Arc<Mutex<RetainedEchoes>>, RetainedDigest)>,
+        Option<(Arc<Mutex<TwoWayTopics>>, Box<RetainedOffer>)>,
     ),
     /// For a status message, with its place in the window.
     Own(oneshot::Sender<Answer>, OwnedSemaphorePermit),
@@ -245,6 +245,14 @@ impl SharedClient {
         self.until(Client::is_confirmed).await;
     }
 
+    /// Completes when the broker has answered a new ping, or when the connection has ended.
+    pub(crate) async fn ping_round_trip(&self) {
+        let count = self.ping();
+        // Without a connection nothing is unconfirmed, and the next one counts its pings from 0.
+        self.until(|it| it.is_confirmed() || !it.pings().contains(&count.saturating_sub(1)))
+            .await;
+    }
+
     /// Asks the broker to confirm the QoS 0 messages.
     pub(crate) fn request_confirmation(&self) {
         self.with_client(Client::confirm_qos0);
@@ -343,10 +351,10 @@ impl ResponseSlot {
         match self {
             Self::Message(reply, place, retained) => {
                 counters.told(answer);
-                if let (Some((echoes, digest)), Answer::Answered { code, .. }) = (retained, answer)
-                {
-                    let mut echoes = echoes.lock();
-                    echoes.answered(digest, !code.is_refusal());
+                // A message of QoS 0 may never arrive, so its offer stays open.
+                let retained = retained.filter(|_| *answer != Answer::WRITTEN);
+                if let (Some((topics, offer)), Answer::Answered { code, .. }) = (retained, answer) {
+                    topics.lock().answered(*offer, !code.is_refusal());
                 }
                 drop(place);
                 Some(reply)

@@ -78,7 +78,9 @@ impl SessionRole for DependentRole {
         if self.failed_attempts() > before {
             // An attempt of this writer would have failed too, so the broker may have restarted.
             let WriterRole(shared) = &self.writer;
-            shared.state_loss().ended(shared.line.now());
+            shared
+                .state_loss()
+                .ended(shared.line.now(), shared.line.now());
         }
     }
 

@@ -223,6 +223,14 @@ impl Sink for WriterPool {
         self.writers().next()?.state_lost()
     }
 
+    fn save_interval(&self) -> Option<Duration> {
+        self.writers().next()?.save_interval()
+    }
+
+    fn cut_off_at(&self) -> Option<Duration> {
+        self.writers().filter_map(Sink::cut_off_at).max()
+    }
+
     fn restores_retained(&self) -> bool {
         self.writers().all(Sink::restores_retained)
     }

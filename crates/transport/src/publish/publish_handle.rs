@@ -21,6 +21,7 @@ use super::packet::{self, DowngradePolicies, Downgrades};
 use super::turns::TurnQueue;
 use crate::Protocol;
 use crate::connection::{ResponseSlot, SharedClient, answer_of};
+use crate::retained::echoes::{RetainedOffer, SessionRecords};
 
 /// The lane counts ages in whole milliseconds. It has to agree that a message has expired, or it would
 /// offer that message again behind newer ones.
@@ -49,6 +50,8 @@ struct AdaptedMessage {
     expires_in: Option<Duration>,
     given_up: Downgrades,
     properties_lost: bool,
+    /// Set for a retained message on a two-way topic.
+    offer: Option<RetainedOffer>,
 }
 
 /// Tells the callers that their messages were not sent, because there is no connection.
@@ -56,6 +59,16 @@ pub(super) fn link_down(replies: impl IntoIterator<Item = Reply>) {
     for reply in replies {
         reply.send(Err(AdmissionError::LinkDown));
     }
+}
+
+/// The records of the session, if one of them has to be saved before `run` is published.
+fn unsaved_records(
+    shared: &WriterShared,
+    run: &VecDeque<AdaptedMessage>,
+) -> Option<SessionRecords> {
+    let mut offers = run.iter().filter_map(|it| it.offer).peekable();
+    let records = offers.peek().map(|_| shared.two_way().records().clone());
+    records.filter(|it| !offers.all(|offer| it.is_saved(offer)))
 }
 
 impl AdaptedMessage {
@@ -117,6 +130,7 @@ impl PublishHandle {
         let Some(sender) = run.front().map(|it| it.reply.sender()) else {
             return;
         };
+        self.await_records(shared, &run).await;
         let bytes = run.iter().map(|it| it.message.size()).sum();
         let turn = self.turns.join(sender, bytes);
         while let Some(first) = run.front() {
@@ -141,6 +155,18 @@ impl PublishHandle {
         link_down(run.into_iter().map(|it| it.reply));
     }
 
+    /// Waits until the records of the two-way topics in `run` are saved, or the connection has ended. So
+    /// after a crash, the bridge knows each retained message that it may have published (I08).
+    async fn await_records(&self, shared: &WriterShared, run: &VecDeque<AdaptedMessage>) {
+        if let Some(records) = unsaved_records(shared, run) {
+            tokio::select! {
+                biased;
+                () = records.all.saved() => {}
+                () = shared.line.until(|_| self.is_closed()) => {}
+            }
+        }
+    }
+
     /// Adapts a message to the limits of the broker, or refuses it (I05). It is not sent if it has at
     /// least `too_slow_from` bytes.
     fn adapt(
@@ -163,8 +189,11 @@ impl PublishHandle {
             retain: config.retain_unavailable,
         };
         let given_up = packet::adapt(&mut message, &self.limits, policies);
-        shared.order().mark(&mut message);
+        let offer = shared.two_way().offer(&mut message);
         if let Err(why) = packet::check(config.protocol, &message, &self.limits) {
+            if let Some(offer) = offer {
+                shared.two_way().answered(offer, false);
+            }
             reply.send(Err(AdmissionError::Refused(why)));
             return None;
         }
@@ -178,6 +207,7 @@ impl PublishHandle {
             expires_in: publication.outgoing.expires_in,
             given_up,
             properties_lost,
+            offer,
         })
     }
 
@@ -233,12 +263,8 @@ impl PublishHandle {
                     continue;
                 };
                 let message = &next.message;
-                shared.order().publishing(message);
-                // An ordered value is known by its echo. If the echo is lost, a replay has to take its place.
-                let digest = (message.retain && !shared.order().orders(message))
-                    .then(|| shared.retained_echoes().published(message));
-                let retained =
-                    (digest.flatten()).map(|it| (Arc::clone(&shared.retained_echoes), it));
+                let offer = next.offer.inspect(|it| shared.two_way().sending(*it));
+                let retained = offer.map(|it| (Arc::clone(&shared.two_way), Box::new(it)));
                 if message.retain && self.limits.maximum_qos == QoS::ExactlyOnce {
                     client.prepare_retained(now);
                 }

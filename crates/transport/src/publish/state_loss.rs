@@ -23,6 +23,9 @@ pub(super) struct StateLossDetector {
     /// Since then, an attempt to connect has failed.
     was_away: bool,
     lost: Option<Duration>,
+    /// The bridge itself is closing the connection.
+    is_closing: bool,
+    cut_off_at: Option<Duration>,
 }
 
 impl StateLossDetector {
@@ -37,12 +40,24 @@ impl StateLossDetector {
             had_no_session: false,
             was_away: false,
             lost: None,
+            is_closing: false,
+            cut_off_at: None,
         }
     }
 
     /// See [`Sink::state_lost`](bridge_core::Sink::state_lost).
     pub(super) const fn lost(&self) -> Option<Duration> {
         self.lost
+    }
+
+    /// See [`Sink::cut_off_at`](bridge_core::Sink::cut_off_at).
+    pub(super) const fn cut_off_at(&self) -> Option<Duration> {
+        self.cut_off_at
+    }
+
+    /// The bridge closes the connection on purpose.
+    pub(super) const fn closing(&mut self) {
+        self.is_closing = true;
     }
 
     pub(super) const fn connected(&mut self, session_present: bool) {
@@ -75,9 +90,13 @@ impl StateLossDetector {
         }
     }
 
-    /// A connection has ended, or an attempt to connect.
-    pub(super) const fn ended(&mut self, now: Duration) {
+    /// A connection has ended, or an attempt to connect. The broker was last heard at `last_received`.
+    pub(super) const fn ended(&mut self, last_received: Duration, now: Duration) {
+        let is_planned = std::mem::replace(&mut self.is_closing, false);
         if std::mem::replace(&mut self.is_publishing, false) {
+            if !is_planned {
+                self.cut_off_at = Some(last_received);
+            }
             self.ended = now;
         } else {
             self.was_away = true;
@@ -104,7 +123,7 @@ mod tests {
                 );
                 losses.push(state.lost() != before);
             }
-            state.ended(Duration::from_secs(second));
+            state.ended(Duration::ZERO, Duration::from_secs(second));
         }
         losses
     }

@@ -1,9 +1,11 @@
 //! Acknowledges messages to the broker.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use bridge_core::{AcknowledgeMany, Receipt};
 use bridge_mqtt::{AckDecision, AckScope, AckTicket};
+use futures_util::FutureExt as _;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 
@@ -21,8 +23,12 @@ pub(super) struct AckSender {
     pub(super) counters: Arc<Counters>,
     /// Notified when a message of the current connection is left with the broker.
     pub(super) left: Notify,
+    /// Notified when a message has found no room, and stays with the broker.
+    pub(super) overflowed: Notify,
+    /// A message was left with the broker, and the next connection has not begun yet.
+    leaving: AtomicBool,
     /// The messages that have settled while an [`AckDelay`] exists.
-    pub(super) delayed: Mutex<Option<Vec<u64>>>,
+    delayed: Mutex<Option<Vec<u64>>>,
 }
 
 /// Delays the acknowledgements until it is dropped.
@@ -36,6 +42,33 @@ impl Drop for AckDelay<'_> {
 }
 
 impl AckSender {
+    pub(super) fn new(line: Arc<SharedClient>, counters: Arc<Counters>) -> Self {
+        Self {
+            line,
+            counters,
+            left: Notify::new(),
+            overflowed: Notify::new(),
+            leaving: AtomicBool::new(false),
+            delayed: Mutex::default(),
+        }
+    }
+
+    /// A connection begins. A message that was left on an earlier one is no reason to end it.
+    pub(super) fn connected(&self) {
+        let _ = self.left.notified().now_or_never();
+        let _ = self.overflowed.notified().now_or_never();
+        self.leaving.store(false, Ordering::Relaxed);
+    }
+
+    /// From now on, this connection leaves all messages with the broker.
+    pub(super) fn begin_leaving(&self) {
+        self.leaving.store(true, Ordering::Relaxed);
+    }
+
+    pub(super) fn is_leaving(&self) -> bool {
+        self.leaving.load(Ordering::Relaxed)
+    }
+
     pub(super) fn delay(&self) -> AckDelay<'_> {
         self.delayed().get_or_insert_default();
         AckDelay(self)

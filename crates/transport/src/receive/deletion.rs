@@ -6,7 +6,7 @@
 use tokio::sync::watch;
 
 /// How far the deletion of a session is.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct SessionDeletion(watch::Sender<DeletionStage>);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]

@@ -17,7 +17,11 @@ use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 use tracing::warn;
 
-use super::ReaderShared;
+use super::subscriptions::SubscriberShell;
+use crate::SessionConfig;
+use crate::connection::SharedClient;
+use crate::publish::WriterShared;
+use crate::stats::Counters;
 
 /// How often the counter is read, and how long its value and the store may take.
 const INTERVAL: Duration = Duration::from_secs(10);
@@ -27,6 +31,10 @@ const MAX_INTERVAL: Duration = Duration::from_secs(3_600);
 /// The counters of the brokers of one session.
 #[derive(Debug)]
 pub(super) struct DropCounter {
+    config: Arc<SessionConfig>,
+    line: Arc<SharedClient>,
+    counters: Arc<Counters>,
+    subscriptions: Arc<SubscriberShell>,
     store: Arc<dyn StateStore>,
     polling: Mutex<CounterPolling>,
 }
@@ -45,19 +53,29 @@ struct CounterPolling {
 }
 
 impl DropCounter {
-    pub(super) fn new(store: Arc<dyn StateStore>) -> Self {
-        let polling = Mutex::default();
-        Self { store, polling }
+    pub(super) fn new(
+        session: &WriterShared,
+        subscriptions: Arc<SubscriberShell>,
+        store: Arc<dyn StateStore>,
+    ) -> Self {
+        Self {
+            config: Arc::clone(&session.config),
+            line: Arc::clone(&session.line),
+            counters: Arc::clone(&session.counters),
+            subscriptions,
+            store,
+            polling: Mutex::default(),
+        }
     }
 
     /// Returns whether `message` is the reply to a request, and so is not for the routes.
-    pub(super) fn take(&self, shared: &ReaderShared, message: &Message) -> bool {
-        let is_counter = shared.config.drop_counter.as_ref() == Some(&message.topic);
+    pub(super) fn take(&self, message: &Message) -> bool {
+        let is_counter = self.config.drop_counter.as_ref() == Some(&message.topic);
         if !is_counter || message.qos != QoS::AtMostOnce {
             return false;
         }
         let Some(reply) = self.polling().reply.take() else {
-            let filters = shared.wanted.borrow().filters();
+            let filters = self.subscriptions.wanted().filters();
             return !filters.iter().any(|it| it.matches(&message.topic));
         };
         let text = str::from_utf8(&message.payload).unwrap_or_default();
@@ -67,33 +85,33 @@ impl DropCounter {
     }
 
     /// Reads the counter for as long as the connection to `broker` lasts.
-    pub(super) async fn watch(&self, shared: &ReaderShared, broker: &str) -> Infallible {
-        let Some(topic) = &shared.config.drop_counter else {
+    pub(super) async fn watch(&self, broker: &str) -> Infallible {
+        let Some(topic) = &self.config.drop_counter else {
             return pending().await;
         };
-        // The routes subscribe first. The sender exists as long as the reader.
-        let _ = shared.answered.subscribe().changed().await;
+        // The routes subscribe first.
+        self.subscriptions.next_announcement().await;
         loop {
             if self.polling().ungranted > 1 {
-                self.log_unreadable(shared, "the requests have got no answer");
+                self.log_unreadable("the requests have got no answer");
             }
             let due = self.polling().next_request();
-            sleep(due.saturating_sub(shared.clock.monotonic())).await;
-            if let Some(value) = self.read(shared, topic).await {
+            sleep(due.saturating_sub(self.line.now())).await;
+            if let Some(value) = self.read(topic).await {
                 self.polling().logged_unreadable = false;
                 // If the store hangs, the next value is compared and saved.
-                let _ = timeout(INTERVAL, self.compare(shared, broker, topic, value)).await;
+                let _ = timeout(INTERVAL, self.compare(broker, topic, value)).await;
             }
         }
     }
 
-    async fn read(&self, shared: &ReaderShared, topic: &Topic) -> Option<u64> {
-        let line = &shared.acks.line;
+    async fn read(&self, topic: &Topic) -> Option<u64> {
+        let line = &self.line;
         line.limiter.request_turn().await;
-        let value = self.polling().begin_request(shared.clock.monotonic());
+        let value = self.polling().begin_request(self.line.now());
         // Use a filter that no route has. Otherwise the SUBSCRIBE would replace the route's
         // subscription, and the UNSUBSCRIBE would end it.
-        let taken = shared.wanted.borrow().filters();
+        let taken = self.subscriptions.wanted().filters();
         let spellings = ["", "/#"].map(|end| TopicFilter::parse(&format!("{topic}{end}")));
         let filter = spellings
             .into_iter()
@@ -107,10 +125,10 @@ impl DropCounter {
         };
         let answer = line.subscribe(&[subscription], RetainHandling::Always, None)?;
         drop(line.unsubscribe(&names));
-        let granted = line.granted(answer, shared.config.answer_timeout).await;
+        let granted = line.granted(answer, self.config.answer_timeout).await;
         if granted.ok()?.answer.codes.iter().any(|it| it.is_refusal()) {
             self.polling().reply = None;
-            self.log_unreadable(shared, "the broker refuses the subscription");
+            self.log_unreadable("the broker refuses the subscription");
             return None;
         }
         self.polling().ungranted = 0;
@@ -119,19 +137,19 @@ impl DropCounter {
             Ok(_) => "the value is not a whole number",
             Err(_) => "the broker has sent no retained message",
         };
-        self.log_unreadable(shared, reason);
+        self.log_unreadable(reason);
         None
     }
 
     /// Reports a rise since the last value, which may be that of an earlier process.
-    async fn compare(&self, shared: &ReaderShared, broker: &str, topic: &Topic, value: u64) {
-        let key = format!("{broker} {} {topic}", shared.config.client_id);
+    async fn compare(&self, broker: &str, topic: &Topic, value: u64) {
+        let key = format!("{broker} {} {topic}", self.config.client_id);
         let document = format!(
             "dropped-{:.16}",
             blake3::hash(key.as_bytes()).to_hex().as_str()
         );
         // An ephemeral session has no queue while the bridge is away.
-        let is_saved = shared.session_expiry().is_some();
+        let is_saved = self.config.kind.expiry_seconds().is_some();
         let mut before = self.polling().values.get(broker).copied();
         if before.is_none() && is_saved {
             let Ok(saved) = self.store.load(&document).await else {
@@ -143,10 +161,10 @@ impl DropCounter {
         // A broker that has restarted counts from zero.
         let rise = before.map_or(0, |before| value.checked_sub(before).unwrap_or(value));
         if rise > 0 {
-            shared.counters.broker_dropped.add(rise);
+            self.counters.broker_dropped.add(rise);
             warn!(
                 event = "source_dropped",
-                session = %shared.config.name,
+                session = %self.config.name,
                 broker,
                 messages = rise,
                 "the broker has dropped messages, for the bridge or for other clients: its log names \
@@ -160,11 +178,11 @@ impl DropCounter {
         }
     }
 
-    fn log_unreadable(&self, shared: &ReaderShared, reason: &str) {
+    fn log_unreadable(&self, reason: &str) {
         if !std::mem::replace(&mut self.polling().logged_unreadable, true) {
             warn!(
                 event = "drop_counter_unreadable",
-                session = %shared.config.name,
+                session = %self.config.name,
                 reason,
                 "cannot read the topic in drop_counter; retrying; check the topic, and allow the \
                  bridge to read it: an access rule for `#` does not cover `$SYS`"

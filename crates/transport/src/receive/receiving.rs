@@ -7,29 +7,59 @@
 
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::task::Context;
 use std::time::Duration;
 
-use bridge_core::{Delivery, Message, QoS, Receipt, RetainedReplay, SourceState};
+use bridge_core::{Clock, Delivery, Message, QoS, Receipt, RetainedReplay};
 use bridge_mqtt::{AckTicket, ConnectionParams, Publish, UnusableMessage};
-use futures_util::future::FutureExt;
 use tokio::time::{Sleep, sleep};
+use tokio_util::sync::CancellationToken;
 use tracing::{error, warn};
 
-use super::ReaderShared;
-use super::values::fetched::FIRST_FETCH_IDENTIFIER;
-use super::values::fetching::{FetchedAckHandle, log_incomplete};
-use super::values::known_values::ValueAckHandle;
+use super::ack::AckSender;
+use super::discards::DiscardQueue;
+use super::drop_counter::DropCounter;
+use super::inbox::Inbox;
+use super::subscriber::{ReceivedMessage, SubscriberEvent};
+use super::subscriptions::SubscriberShell;
 use crate::connection::MessageHandler;
-use crate::publish::WriterHandler;
+use crate::publish::{WriterHandler, WriterShared};
+use crate::retained::echoes::{ArrivalPath, ForwardDecision};
 
 /// How long a full inbox may delay the answer to a published message.
 const ANSWER_DELAY: Duration = Duration::from_secs(1);
 
+/// Where the received messages of a session go.
+#[derive(Debug)]
+pub(super) struct Reception {
+    pub(super) inbox: Inbox,
+    pub(super) discards: DiscardQueue,
+    pub(super) drop_counter: DropCounter,
+    pub(super) clock: Arc<dyn Clock>,
+    /// Cancelled when the reader is closed. The connection may still publish.
+    pub(super) closed: CancellationToken,
+    /// Whether the broker keeps the session.
+    pub(super) is_kept: bool,
+}
+
+impl Reception {
+    /// Ends the reading side.
+    pub(super) fn close(&self) {
+        self.closed.cancel();
+        self.inbox.close();
+        if self.is_kept {
+            // The broker keeps these messages and sends them again.
+            self.inbox.forget_acknowledgeable();
+        }
+    }
+}
+
 /// The receiver of one connection. It is dropped when the connection has ended.
 pub(super) struct DeliveryHandler {
-    shared: Arc<ReaderShared>,
+    reception: Arc<Reception>,
+    subscriptions: Arc<SubscriberShell>,
+    acks: Arc<AckSender>,
+    session: Arc<WriterShared>,
     writer: WriterHandler,
     /// How many messages had arrived when the broker accepted the connection.
     received_before: Option<u64>,
@@ -38,7 +68,6 @@ pub(super) struct DeliveryHandler {
     /// The bytes of the latest read have no room in the inbox.
     overflows: bool,
     has_sent_connect: bool,
-    has_seen_identifier: bool,
     logged_overflow: bool,
     logged_invalid_topic: bool,
     logged_invalid_properties: bool,
@@ -46,15 +75,22 @@ pub(super) struct DeliveryHandler {
 }
 
 impl DeliveryHandler {
-    pub(super) const fn new(shared: Arc<ReaderShared>, writer: WriterHandler) -> Self {
+    pub(super) fn new(
+        reception: Arc<Reception>,
+        subscriptions: Arc<SubscriberShell>,
+        acks: Arc<AckSender>,
+        writer: WriterHandler,
+    ) -> Self {
         Self {
-            shared,
+            reception,
+            subscriptions,
+            acks,
+            session: Arc::clone(writer.session()),
             writer,
             received_before: None,
             answer_delay: None,
             overflows: false,
             has_sent_connect: false,
-            has_seen_identifier: false,
             logged_overflow: false,
             logged_invalid_topic: false,
             logged_invalid_properties: false,
@@ -65,11 +101,15 @@ impl DeliveryHandler {
     /// Whether the full inbox has delayed an answer for too long. After the first time, each answer
     /// counts as late until the inbox is empty.
     fn is_answer_late(&mut self, cx: &mut Context<'_>) -> bool {
-        let shared = &self.shared;
         // A message of QoS 0 counts as answered when it is written, but only its confirmation is progress.
-        let unconfirmed = shared.acks.line.unconfirmed_qos0();
-        let answers = shared.counters.answered.get().saturating_sub(unconfirmed);
-        let waits = shared.writer.role.publishes() && shared.acks.line.awaits_answer();
+        let unconfirmed = self.acks.line.unconfirmed_qos0();
+        let answers = self
+            .session
+            .counters
+            .answered
+            .get()
+            .saturating_sub(unconfirmed);
+        let waits = self.session.role.publishes() && self.acks.line.awaits_answer();
         self.answer_delay
             .take_if(|(timer, before)| !timer.is_elapsed() && (!waits || *before != answers));
         if !waits {
@@ -82,25 +122,25 @@ impl DeliveryHandler {
 
     /// Handles a message for which there is no room.
     fn overflow(&mut self, ticket: Option<AckTicket>) {
-        let shared = &self.shared;
         let Some(ticket) = ticket else {
             // This may be a retained message of the running fetch, which then has to be repeated.
-            drop(FetchedAckHandle(shared.retained.lock().unsettled.clone()));
-            return shared.counters.dropped_qos0.add(1);
+            let fetch = self.subscriptions.subscriber().dropped();
+            drop(fetch.map(|fetch| self.subscriptions.receipt(fetch)));
+            return self.session.counters.dropped_qos0.add(1);
         };
-        let is_kept = shared.session_expiry().is_some();
+        let is_kept = self.reception.is_kept;
         if is_kept {
-            shared.acks.skip(ticket);
-            shared.leaving.store(true, Ordering::Relaxed);
-            shared.overflowed.notify_one();
+            self.acks.skip(ticket);
+            self.acks.begin_leaving();
+            self.acks.overflowed.notify_one();
         } else {
-            shared.acks.receipt(Some(ticket)).settled();
-            shared.counters.dropped_overflow.add(1);
+            self.acks.receipt(Some(ticket)).settled();
+            self.session.counters.dropped_overflow.add(1);
         }
         if !std::mem::replace(&mut self.logged_overflow, true) {
             warn!(
                 event = "source_overflow",
-                session = %shared.config.name,
+                session = %self.session.config.name,
                 lost = !is_kept,
                 "the broker sends more messages than the bridge has room for, and its answers to \
                  published messages are behind them: {}",
@@ -115,80 +155,46 @@ impl DeliveryHandler {
         }
     }
 
-    /// Whether the bridge has this message anyway, from an overlapping subscription.
-    fn is_copy(&self, message: &Message, identifiers: &[u32]) -> bool {
-        !identifiers.is_empty() && self.shared.overlaps().is_copy(message, identifiers)
-    }
-
     /// Counts a second copy of a message, and gives it to the trail (I30).
     fn discard_copy(&self, message: Message) {
-        let shared = &self.shared;
-        shared.counters.overlap_copies.add(1);
-        shared.discards.push_copy(message, shared.clock.wall());
+        self.session.counters.overlap_copies.add(1);
+        (self.reception.discards).push_copy(message, self.reception.clock.wall());
     }
 
-    /// Whether a message without identifiers is a copy for a fetch that is ending. Each live
-    /// subscription has an identifier, which the broker has to send (MQTT 5 §3.3.4). A broker that has
-    /// not sent one yet may never do so.
-    fn is_late_fetch_copy(&self, message: &Message) -> bool {
-        self.has_seen_identifier
-            && message.qos == QoS::AtMostOnce
-            && !message.retain
-            && self.shared.retained.lock().is_unsubscribing
-    }
-
-    /// The bindings that get a message of a fetch; `None` if the message is not forwarded.
-    fn classify_fetched(&self, message: &Message, identifier: u32) -> Option<RetainedReplay> {
-        let shared = &self.shared;
-        let mut state = shared.retained.lock();
-        let (mut replay, fetch) = state.fetched(message, identifier)?;
-        let skips_known = !fetch.skips_known.matching(&message.topic).is_empty();
-        let takes_own = fetch.takes_own;
-        drop(state);
-        if shared.writer.retained_echoes().is_replaced(message) {
-            replay.bindings = Some(Arc::default());
-            return Some(replay);
+    /// Applies the rules of two-way routes. Returns who gets the message if it is a replay, and its receipt;
+    /// `None` for an echo.
+    fn pass(
+        &self,
+        message: &mut Message,
+        arrival: ArrivalPath,
+        receipt: Receipt,
+    ) -> Option<(Option<RetainedReplay>, Receipt)> {
+        let passage = self.session.two_way().receive(message, arrival);
+        match passage {
+            ForwardDecision::Echo => {
+                self.session.counters.echoes.add(1);
+                receipt.settled();
+                None
+            }
+            ForwardDecision::Known(replay) => {
+                self.subscriptions.subscriber().known_replay();
+                Some((Some(replay), receipt))
+            }
+            ForwardDecision::Forward(replay, None) => Some((replay, receipt)),
+            ForwardDecision::Forward(replay, Some(value)) => {
+                let comes_again = self.reception.is_kept && message.qos != QoS::AtMostOnce;
+                Some((replay, value.follow(receipt, comes_again)))
+            }
         }
-        let is_own = shared.writer.retained_echoes().is_own(message);
-        let is_known = shared.writer.retained_echoes().is_known(message);
-        if (is_own && !takes_own) || (is_known && skips_known) {
-            // This fetch skips a message, so a restore still needs a fetch of its own.
-            shared.retained.lock().sent_to_all.clear();
-            replay.bindings = Some(Arc::default());
-        }
-        Some(replay)
-    }
-
-    /// Who gets a message of a live subscription, if it is a replay.
-    fn classify_live(&self, message: &Message, dup: bool) -> Option<RetainedReplay> {
-        let (shared, now) = (&self.shared, self.shared.clock.monotonic());
-        let mut state = shared.retained.lock();
-        let replay = state.live(message, now);
-        if !message.retain {
-            return None;
-        }
-        if let Some(filter) = state.tracker.take_at_limit() {
-            log_incomplete(shared, Some(&filter));
-        }
-        let may_be_replay = !state.can_fetch || state.tracker.place_of(&message.topic).is_some();
-        drop(state);
-        // A retained message of a two-way route is not sent back to the broker that it came from.
-        // It counts as a skipped replay.
-        let mut echoes = shared.writer.retained_echoes();
-        if echoes.is_echo(message, dup, now) && may_be_replay {
-            return Some(RetainedReplay {
-                bindings: Some(echoes.receivers_of(message)),
-                qos: message.qos,
-            });
-        }
-        replay
     }
 
     /// Counts a message that was acknowledged but cannot be used, and logs the first one of each
     /// kind.
     fn discard(&mut self, why: &UnusableMessage) {
-        let (config, counters) = (&self.shared.config, &self.shared.counters);
-        self.shared.discards.push(why, self.shared.clock.wall());
+        let (config, counters) = (&self.session.config, &self.session.counters);
+        self.reception
+            .discards
+            .push(why, self.reception.clock.wall());
         match why {
             UnusableMessage::InvalidTopic => {
                 counters.invalid_topics.add(1);
@@ -242,57 +248,46 @@ impl MessageHandler for DeliveryHandler {
     }
 
     fn connected(&mut self, params: &ConnectionParams) {
-        // A message that was left on an earlier connection is no reason to end this one.
-        let _ = self.shared.acks.left.notified().now_or_never();
-        let _ = self.shared.overflowed.notified().now_or_never();
-        self.shared.leaving.store(false, Ordering::Relaxed);
-        let (connack, now) = (&params.connack, self.shared.clock.monotonic());
-        let retained = &self.shared.retained;
-        retained.connected(connack, params.repeats_all);
-        // On MQTT 3.1.1, each SUBSCRIBE brings the retained messages.
-        let always_replays = !self.shared.wanted.borrow().always_replayed.is_empty()
-            || (self.shared.config.bridge_bit && retained.lock().broker_subscriptions.is_empty());
-        self.shared
-            .overlaps()
-            .connected(connack.subscription_ids_available, connack.session_present);
-        let mut echoes = self.shared.writer.retained_echoes();
-        echoes.connected(connack.session_present, now);
-        if connack.session_present && always_replays {
-            echoes.expect_replays();
-        }
-        drop(echoes);
+        self.acks.connected();
+        let has_records = !self.session.two_way().records().is_empty();
+        self.session.two_way().connected();
         self.writer.connected(params);
-        self.received_before = Some(self.shared.acks.line.received_count());
+        self.received_before = Some(self.acks.line.received_count());
         if params.repeats_all {
             // The broker sends them again, in order with the messages that were left, and with
             // acknowledgements that it accepts.
-            self.shared.inbox.forget_acknowledgeable();
+            self.reception.inbox.forget_acknowledgeable();
             // This process does not know the message rate yet. Assume that it is high, so that a
             // dead connection is noticed before the broker's queue overflows.
-            let line = &self.shared.acks.line;
+            let line = &self.acks.line;
             line.with_client(bridge_mqtt::Client::assume_busy);
         }
-        self.shared.state.set(SourceState::Connected);
+        self.subscriptions.handle(SubscriberEvent::Connected {
+            connack: params.connack.clone(),
+            repeats_all: params.repeats_all,
+            has_records,
+        });
     }
 
     fn has_room(&mut self, cx: &mut Context<'_>) -> bool {
         let (now, timeout) = (
-            self.shared.clock.monotonic(),
-            self.shared.config.keep_alive / 2,
+            self.reception.clock.monotonic(),
+            self.session.config.keep_alive / 2,
         );
         self.overflows = false;
         if self.received_before.is_none() {
             // The CONNACK needs no room. Only one small read of messages can arrive with it.
             return true;
         }
-        if self.shared.inbox.has_room(cx, now, timeout) {
-            self.answer_delay.take_if(|_| self.shared.inbox.is_empty());
+        if self.reception.inbox.has_room(cx, now, timeout) {
+            self.answer_delay
+                .take_if(|_| self.reception.inbox.is_empty());
             return true;
         }
         if !self.is_answer_late(cx) {
             return false;
         }
-        let inbox = &self.shared.inbox;
+        let inbox = &self.reception.inbox;
         if inbox.has_reserve(now) {
             return true;
         }
@@ -301,29 +296,29 @@ impl MessageHandler for DeliveryHandler {
         let is_stalled = inbox
             .full_since()
             .is_some_and(|since| now >= since + timeout);
-        self.overflows = self.shared.session_expiry().is_some() || is_stalled;
+        self.overflows = self.reception.is_kept || is_stalled;
         self.overflows
     }
 
     fn message(&mut self, mut publish: Publish, ticket: Option<AckTicket>) {
-        if self.shared.closed.is_cancelled() {
+        if self.reception.closed.is_cancelled() {
             // The connection only publishes now.
             if let Some(ticket) = ticket {
-                self.shared.acks.skip(ticket);
+                self.acks.skip(ticket);
             }
             return;
         }
         if self.overflows {
             return self.overflow(ticket);
         }
-        if self.shared.leaving.load(Ordering::Relaxed)
+        if self.acks.is_leaving()
             && let Some(ticket) = ticket
         {
             // This message would overtake the one that was left. The broker sends both again, in
             // order.
-            return self.shared.acks.skip(ticket);
+            return self.acks.skip(ticket);
         }
-        let mut receipt = self.shared.acks.receipt(ticket);
+        let mut receipt = self.acks.receipt(ticket);
         let mut message = match publish.content {
             Ok(message) => message,
             Err(why) => {
@@ -331,72 +326,33 @@ impl MessageHandler for DeliveryHandler {
                 return self.discard(&why);
             }
         };
-        if publish.subscription_ids.is_empty()
-            && self.shared.drop_counter.take(&self.shared, &message)
-        {
+        let (identifiers, now) = (&mut publish.subscription_ids, self.acks.line.now());
+        if identifiers.is_empty() && self.reception.drop_counter.take(&message) {
             return receipt.settled();
         }
-        if publish.subscription_ids.is_empty() && self.is_late_fetch_copy(&message) {
-            return self.discard_copy(message);
-        }
-        self.has_seen_identifier |= !publish.subscription_ids.is_empty();
-        let is_own = self.shared.writer.order().unmark(&mut message);
-        // Without a fetch, the replay of a retained message that the bridge itself has published
-        // looks like an echo. A restore needs this message, so check whether it belongs to a
-        // replay.
-        let replays = || self.shared.retained.lock().tracker.arrived();
-        let replays_before = is_own.then(replays);
-        let is_restored =
-            || replays_before != Some(replays()) && !self.shared.retained.lock().skips_own_values;
-        let identifiers = &mut publish.subscription_ids;
-        let fetch = identifiers.iter().copied().max();
-        identifiers.retain(|identifier| *identifier < FIRST_FETCH_IDENTIFIER);
-        if self.is_copy(&message, identifiers) {
-            self.discard_copy(message);
-            return receipt.settled();
-        }
-        let replay =
-            match fetch.filter(|_| identifiers.is_empty() && message.qos == QoS::AtMostOnce) {
-                Some(identifier) => {
-                    let Some(replay) = self.classify_fetched(&message, identifier) else {
-                        return;
-                    };
-                    receipt = Receipt::new(FetchedAckHandle(
-                        self.shared.retained.lock().unsettled.clone(),
-                    ));
-                    Some(replay)
-                }
-                None => self.classify_live(&message, publish.dup),
-            };
-        if message.retain
-            && replay.as_ref().is_none_or(|it| it.bindings.is_none())
-            && let Some(digest) = self.shared.writer.retained_echoes().digest(&message)
-        {
-            receipt = Receipt::new(ValueAckHandle {
-                acknowledge: receipt,
-                writer: Arc::clone(&self.shared.writer),
-                digest,
-            });
-        }
-        let counters = &self.shared.counters;
-        let replay = if is_own && replay.is_none() && !is_restored() {
-            let Some(receivers) = self.shared.writer.order().receivers_of(&message) else {
-                counters.echoes.add(1);
+        let received =
+            (self.subscriptions.subscriber()).receive(&message, identifiers, publish.dup, now);
+        let arrival = match received {
+            ReceivedMessage::Copy => {
+                self.discard_copy(message);
                 return receipt.settled();
-            };
-            Some(receivers)
-        } else {
-            replay
+            }
+            ReceivedMessage::Unneeded => return,
+            ReceivedMessage::Taken(arrival, None) => arrival,
+            ReceivedMessage::Taken(arrival, Some(fetch)) => {
+                receipt = self.subscriptions.receipt(fetch);
+                arrival
+            }
         };
-        let writer = &self.shared.writer;
-        if message.retain && writer.order().forwarding(&message, replay.as_ref()) {
-            receipt = self.shared.unsaved_topics.add(receipt);
-        }
+        let Some((replay, receipt)) = self.pass(&mut message, arrival, receipt) else {
+            return;
+        };
+        let counters = &self.session.counters;
         counters.received.add(1);
         counters.redelivered.add(publish.dup.into());
-        let added = self.shared.inbox.push(Delivery {
+        let added = self.reception.inbox.push(Delivery {
             message,
-            received: self.shared.clock.wall(),
+            received: self.reception.clock.wall(),
             redelivered: publish.dup,
             replay,
             acknowledge: receipt,
@@ -405,29 +361,16 @@ impl MessageHandler for DeliveryHandler {
     }
 
     fn request_answered(&mut self) {
-        let shared = &self.shared;
-        shared.writer.retained_echoes().request_answered();
-        let had_messages = self.received_before != Some(shared.acks.line.received_count());
-        shared
-            .retained
-            .lock()
-            .tracker
-            .begin(had_messages, shared.clock.monotonic());
+        let line = &self.acks.line;
+        let had_messages = self.received_before != Some(line.received_count());
+        (self.subscriptions.subscriber()).answer_arriving(had_messages, line.now());
     }
 }
 
 impl Drop for DeliveryHandler {
     fn drop(&mut self) {
-        self.shared.state.set(SourceState::Down);
-        let now = self.shared.clock.monotonic();
-        self.shared.retained.disconnected();
-        if self.received_before.is_some() {
-            self.shared.writer.retained_echoes().disconnected(now);
-        } else if self.has_sent_connect {
-            // The broker may have begun a new session, although its CONNACK has not arrived.
-            let mut retained = self.shared.retained.lock();
-            retained.broker_subscriptions.clear();
-            retained.subscriptions_at_stop.clear();
-        }
+        let is_uncertain = self.has_sent_connect && self.received_before.is_none();
+        self.subscriptions
+            .handle(SubscriberEvent::Disconnected { is_uncertain });
     }
 }

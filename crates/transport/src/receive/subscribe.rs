@@ -1,9 +1,8 @@
-//! Keeps the subscriptions at the broker equal to those that the routes need.
+//! What the [`SubscriberMachine`](super::subscriber::SubscriberMachine) knows about the subscriptions at the broker.
 
 pub(crate) mod known_filters;
+pub(crate) mod ledger;
 pub(crate) mod overlaps;
 pub(crate) mod planner;
-pub(crate) mod request;
 pub(crate) mod restart;
-pub(crate) mod stale;
-pub(crate) mod subscribing;
+pub(crate) mod status;

@@ -1,8 +1,5 @@
-//! Gets the retained messages of a source, and distinguishes them from live messages.
+//! What the [`SubscriberMachine`](super::subscriber::SubscriberMachine) knows about the retained messages of the broker.
 
-pub(crate) mod contested;
+pub(crate) mod backoff;
 pub(crate) mod fetched;
-pub(crate) mod fetching;
-pub(crate) mod known_values;
 pub(crate) mod replays;
-pub(crate) mod state;

@@ -364,6 +364,13 @@ impl CheckedSession {
             .iter()
             .filter_map(|source| source.shared().next())
             .collect();
+        if self.mode == Mode::Exclusive && session.two_way && !bridge.has_shared_store {
+            session.section.key("session_mode").warn(
+                "the replicas of this pair do not share their records of retained messages, so after a failover \
+                 an old retained message can come back on the two-way route",
+                "set `store.postgres`; this does not matter if the topics of the route have no retained messages",
+            );
+        }
         for item in &shared {
             if self.mode == Mode::Exclusive {
                 item.warn(

@@ -202,6 +202,7 @@ async fn reading_while_away(
         own: store.clone(),
         other: None,
         is_shared: true,
+        ..SessionState::default()
     };
     let reader = reading((config(broker.port(), "r"), state), &[filter]);
     wait_until("the reader connects", DEADLINE, || reader.stats().connected).await;

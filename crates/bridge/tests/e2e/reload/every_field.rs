@@ -74,6 +74,7 @@ const CHANGES: &[(&str, &str)] = &[
         "on_retain_unavailable: strip",
     ),
     ("restore_retained: true", "restore_retained: false"),
+    ("save_interval: 60s", "save_interval: 30s"),
     (
         "topic: bridges/plant-7/status",
         "topic: bridges/plant-8/status",

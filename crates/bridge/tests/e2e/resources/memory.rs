@@ -111,7 +111,10 @@ routes:
         if options.has_admin {
             builder = builder.with_admin();
         }
-        let env = builder.between(source, destination).await;
+        Self::watch(builder.between(source, destination).await)
+    }
+
+    fn watch(env: Fixture) -> Self {
         let peak = Arc::new(Mutex::new(PeakMemory::default()));
         peak.lock().unwrap().pid = env.pid();
         let watched = Arc::downgrade(&peak);
@@ -468,6 +471,74 @@ async fn i34_the_retained_topics_of_a_shared_queue_stay_within_the_budget() {
         .queue(count, |n| unique(n, length).retained())
         .await;
     measured.drain("retained topics, PostgreSQL", count).await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: it measures memory"]
+async fn i34_a_two_way_route_with_100_000_retained_topics_stays_within_64_mib() {
+    const COUNT: u64 = 100_000;
+    for protocol in ["5", "3.1.1"] {
+        let broker = || {
+            Mosquitto::builder()
+                .terse()
+                .max_queued_messages(1_000_000)
+                .start()
+        };
+        let (plant, cloud) = (broker().await, broker().await);
+        let session = |broker: &Mosquitto| {
+            format!(
+                "{{ url: '{}', client_id: b, protocol: {protocol} }}",
+                broker.url()
+            )
+        };
+        let builder = BridgeBuilder::from_yaml(&format!(
+            "limits: {{ memory: 64 MiB }}
+sessions: {{ plant: {}, cloud: {} }}
+routes:
+  r: {{ direction: both, from: {{ session: plant, topics: ['t/+/state'] }}, bindings: {{ out: {{ session: cloud }} }} }}
+",
+            session(&plant),
+            session(&cloud)
+        ));
+        let mut measured = Measured::watch(builder.between(plant, cloud).await);
+        let write = async |port, payload: &'static str| {
+            let value = |n| RawPublish::new(format!("t/{n}/state"), payload).retained();
+            publish(port, (0..COUNT).map(value)).await;
+        };
+        let until_delivered = async |measured: &Measured, least: u64| {
+            wait_for("all are delivered", Duration::from_secs(600), async || {
+                tokio::time::sleep(Duration::from_millis(500)).await;
+                let metrics = measured.env.metrics().await;
+                let count = |name, labels| metrics.whole(name, labels).unwrap_or(0);
+                assert_eq!(
+                    count("bridge_delivered_total", &[("route", "r-back")]),
+                    0,
+                    "none comes back"
+                );
+                let replays = count(
+                    "bridge_source_replays_skipped_total",
+                    &[("session", "cloud")],
+                );
+                (count("bridge_delivered_total", &[]) >= COUNT && replays >= least).then_some(())
+            })
+            .await;
+        };
+        write(measured.env.source.port(), "old").await;
+        until_delivered(&measured, 0).await;
+        // All topics change while the bridge is dead, and a wider filter brings all replays of both brokers.
+        measured.env.bridge.kill().await;
+        write(measured.env.source.port(), "new").await;
+        measured.env.replace("t/+/state", "t/#");
+        measured.start_again().await;
+        until_delivered(&measured, 1).await;
+        let peak = measured.peak.lock().unwrap().anonymous;
+        println!(
+            "100,000 retained topics on a two-way route, MQTT {protocol}: {} MiB",
+            peak >> 10
+        );
+        assert!(peak < 64 << 10, "{peak} KiB");
+        assert!(!measured.env.stderr().contains("retained_records_full"));
+    }
 }
 
 /// A message with 100 kB of empty user properties.

@@ -87,8 +87,12 @@ async fn a_redriven_value_is_retained_only_if_it_is_the_newest_also_after_a_rest
             "running" => {}
             "killed" => {
                 until_acknowledged(&refused.source, "plant", 5).await;
-                let file = refused.bridge.installation.data_dir().join("retained");
-                let has_both = || std::fs::metadata(&file).is_ok_and(|it| it.len() >= 40);
+                let file = refused
+                    .bridge
+                    .installation
+                    .data_dir()
+                    .join("retained-records");
+                let has_both = || std::fs::metadata(&file).is_ok_and(|it| it.len() >= 3 * 56);
                 eventually("the times are written", has_both).await;
                 refused.bridge.kill().await;
             }

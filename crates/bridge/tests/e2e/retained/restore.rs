@@ -39,6 +39,10 @@ async fn values_return_when_the_destination_has_lost_them_and_only_then() {
         publish_live().await;
         bridge.delivers("all", 404).await;
         bridge.delivers("more", 204).await;
+        // The next process would repeat a restore whose end is not recorded.
+        let record = bridge.installation.data_dir().join("state/restores.json");
+        let has_ended = || !fs::read_to_string(&record).unwrap().contains("begun");
+        eventually("the restore has ended", has_ended).await;
 
         bridge.restart().await;
         publish_live().await;
@@ -324,4 +328,68 @@ async fn values_are_restored_from_a_source_that_was_empty_at_first() {
     bridge.delivers("all", 20).await;
     cloud.restart().await;
     until_same_values(cloud.port(), plant.port()).await;
+}
+
+/// Field case 217.
+#[tokio::test]
+async fn i08_a_destination_that_returns_to_its_last_save_gets_the_newest_values_again() {
+    for (protocol, kills_bridge) in [
+        (PROTOCOLS[0], false),
+        (PROTOCOLS[2], false),
+        (PROTOCOLS[0], true),
+    ] {
+        let source = Mosquitto::start().await;
+        let mut cloud = Mosquitto::builder().persistence(true).start().await;
+        retain(source.port(), "v", 20, "old").await;
+        let sessions = [
+            mqtt("plant", &source.url(), protocol),
+            mqtt("cloud", &cloud.url(), "save_interval: 1m"),
+        ];
+        let mut bridge = start_bridge(&sessions, &[ALL]).await;
+        until_same_values(cloud.port(), source.port()).await;
+        // The broker saves at an orderly stop, and the bridge has no reason to send anything again.
+        bridge.stop().await;
+        cloud.restart().await;
+        bridge.start_with_empty_log().await;
+        retain(source.port(), "v", 20, "new").await;
+        until_same_values(cloud.port(), source.port()).await;
+        assert!(!bridge.stderr().contains("retained_repaired"));
+
+        if kills_bridge {
+            bridge.kill().await;
+        }
+        cloud.kill().await;
+        cloud.restart().await;
+        if kills_bridge {
+            bridge.start_with_empty_log().await;
+        }
+        until_same_values(cloud.port(), source.port()).await;
+        eventually("the log says why", || {
+            bridge.stderr().contains("retained_repaired")
+        })
+        .await;
+    }
+}
+
+#[tokio::test]
+async fn after_a_cut_only_the_topics_of_the_last_save_interval_are_sent_again() {
+    let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+    let line = Proxy::start(cloud.port()).await;
+    let sessions = [
+        mqtt("plant", &source.url(), "protocol: 5"),
+        mqtt("cloud", &line.url(), "save_interval: 1s"),
+    ];
+    let bridge = start_bridge(&sessions, &[ALL]).await;
+    retain(source.port(), "v/saved", 20, "1").await;
+    bridge.delivers("all", 20).await;
+    // The rule is about time, so the interval has to pass.
+    tokio::time::sleep(std::time::Duration::from_secs(2)).await;
+    retain(source.port(), "v/recent", 3, "1").await;
+    bridge.delivers("all", 23).await;
+    line.cut(CutMode::Reset);
+    eventually("they are sent again", || {
+        bridge.stderr().contains("retained_repaired")
+    })
+    .await;
+    bridge.delivers("all", 26).await;
 }

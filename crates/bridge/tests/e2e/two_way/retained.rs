@@ -440,3 +440,22 @@ async fn i08_a_retained_qos_0_message_lost_on_a_dead_connection_is_sent_again() 
         }
     }
 }
+
+#[tokio::test]
+async fn i08_the_record_of_version_0_2_keeps_an_old_message_from_coming_back() {
+    let mut env = TwoWay::start("protocol: 5, session_mode: ephemeral", BOTH).await;
+    env.bridge.stop().await;
+    // Version 0.2.0 has copied `old` to the cloud. The plant gets `new` during the upgrade.
+    publish(env.broker(CLOUD).port(), retained("xyz/a", "old")).await;
+    publish(env.broker(PLANT).port(), retained("xyz/a", "new")).await;
+    let digest = |text: &str| bridge_core::digest_of(text.as_bytes()).to_le_bytes();
+    let mut bytes = b"bridge-values-1\0\0\0\0\0\0\0\0\0".to_vec();
+    bytes.extend((0..TOPICS).flat_map(|n| [digest(&format!("xyz/a{n}")), digest("old")].concat()));
+    bytes.extend(crc32c::crc32c(&bytes).to_le_bytes());
+    let file = env.installation.data_dir().join("sessions/cloud.values");
+    std::fs::create_dir_all(file.parent().unwrap()).unwrap();
+    std::fs::write(&file, bytes).unwrap();
+    env.bridge.start_with_empty_log().await;
+    assert_eq!(env.equal_values().await, all("a", "new"));
+    eventually("the old file is removed", || !file.exists()).await;
+}

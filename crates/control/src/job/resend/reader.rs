@@ -155,7 +155,7 @@ impl OriginalReader {
         }
         // The steps get a state of their own, so that they thin out the messages as they did live.
         let mut trial: Option<(RouteSpec, ResendTrial)> = None;
-        let mut values = LatestValues::default();
+        let mut values = LatestValues::new(self.shared.runtime.retained_limit() / 2);
         let (mut scan, mut began) = (archive.scan(&query).map_err(unreadable)?, Instant::now());
         let mut send_if_due = |batch: &mut ResendBatch, percent| {
             batch.percent = percent;

@@ -1,35 +1,39 @@
 //! Finds the retained messages in the archive that a resend must not replace (I08).
 //!
-//! A binding knows the values that it has sent itself. It does not know those of other bindings, those
-//! that a route has read from the destination, or a deletion from before its time.
+//! The records of the store have the values that the destination has accepted. They lack those that a
+//! route has read from the destination, a deletion from before the time of a binding, and everything from
+//! before the records began.
 
-use std::collections::HashMap;
-use std::hash::{BuildHasher as _, RandomState};
 use std::io;
 use std::time::{Duration, Instant};
 
-use bridge_core::{StoredMessage, Timestamp, Topic};
+use bridge_core::{RetainedKey, RetainedRecords, StoredMessage, Timestamp, Topic};
 use bridge_trail::{Archive, ArchiveQuery, ArchivedMessage};
 
 use bridge_runtime::{BindingSpec, RouteSpec};
 
 /// How often a job reads what the archive has got in the meantime.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
-/// With more topics, every value counts as replaced. Each takes about 20 bytes.
-const MAX_TOPICS: usize = 400_000;
 
 /// When each topic of one destination has last changed its value.
 #[derive(Debug, Default)]
 pub(super) struct LatestValues {
-    /// By the hash of the topic.
-    times: HashMap<u64, Timestamp>,
-    hasher: RandomState,
+    /// Records that only this job has.
+    times: RetainedRecords,
     /// Continues behind what was read.
     query: ArchiveQuery,
     read_at: Option<Instant>,
 }
 
 impl LatestValues {
+    /// Remembers at most `limit` topics.
+    pub(super) fn new(limit: u64) -> Self {
+        Self {
+            times: RetainedRecords::new(limit),
+            ..Self::default()
+        }
+    }
+
     /// Reads the archive from `since` on, or from where the last call ended. This call blocks the thread.
     pub(super) fn refresh(
         &mut self,
@@ -68,11 +72,11 @@ impl LatestValues {
         target: &BindingSpec,
     ) -> bool {
         let topic = target.destination_topic(stored, &route.name);
-        let latest = topic.and_then(|topic| self.times.get(&self.hasher.hash_one(&topic)));
-        self.times.len() >= MAX_TOPICS || latest.is_some_and(|at| *at > stored.received)
+        let key = topic.map(|topic| RetainedKey::in_session(0, &topic));
+        key.is_some_and(|key| self.times.has_newer(key, stored.received))
     }
 
-    fn add(&mut self, route: &RouteSpec, archived: &ArchivedMessage, target: &BindingSpec) {
+    fn add(&self, route: &RouteSpec, archived: &ArchivedMessage, target: &BindingSpec) {
         let (message, received) = (&archived.message, archived.received);
         if route.source == target.sink && message.retain {
             self.set(&message.topic, received);
@@ -93,10 +97,7 @@ impl LatestValues {
         }
     }
 
-    fn set(&mut self, topic: &Topic, at: Timestamp) {
-        if self.times.len() < MAX_TOPICS {
-            let latest = self.times.entry(self.hasher.hash_one(topic)).or_insert(at);
-            *latest = at.max(*latest);
-        }
+    fn set(&self, topic: &Topic, at: Timestamp) {
+        self.times.note(RetainedKey::in_session(0, topic), at, at);
     }
 }

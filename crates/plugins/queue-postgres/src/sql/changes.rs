@@ -11,7 +11,7 @@ use super::message::{self, COLUMNS, RefusalColumns};
 use super::{SqlParameter, signed, size_of, table};
 use crate::database::{
     BacklogTransfer, MovedEntry, NewMessage, QueueOwner, RedrivenDeadLetter, RemovedDeadLetter,
-    RetainedAt, SettledRange, TransactionBatch, block_of,
+    SettledRange, TransactionBatch, block_of,
 };
 use crate::note::OwnerNote;
 
@@ -265,42 +265,6 @@ pub(super) async fn done(client: &Client, done: &[SettledRange]) -> Result<(), E
                 (&bindings, Type::TEXT_ARRAY),
                 (&first, Type::INT8_ARRAY),
                 (&last, Type::INT8_ARRAY),
-            ],
-        )
-        .await?;
-    Ok(())
-}
-
-pub(super) async fn retained(
-    client: &Client,
-    owner: &QueueOwner,
-    retained: &[RetainedAt],
-) -> Result<(), Error> {
-    if retained.is_empty() {
-        return Ok(());
-    }
-    let bindings = retained.iter().map(|(binding, ..)| binding.to_string());
-    let bindings: Vec<String> = bindings.collect();
-    let topics: Vec<&str> = retained
-        .iter()
-        .map(|(_, topic, _)| topic.as_str())
-        .collect();
-    let received = retained.iter().map(|(.., at)| message::time(*at));
-    let received: Vec<SystemTime> = received.collect();
-    client
-        .query_typed(
-            // In order, so that two replicas do not wait for one another.
-            "INSERT INTO bridge_retained AS known (bridge, binding, digest, topic, received) \
-             SELECT $1, binding, md5(topic)::uuid, topic, received FROM unnest($2, $3, $4) \
-                    AS new (binding, topic, received) ORDER BY 2, 3 \
-             ON CONFLICT (bridge, binding, digest) DO UPDATE \
-                SET (received, noted) = (excluded.received, excluded.noted) \
-              WHERE known.received < excluded.received OR known.received > now()",
-            &[
-                (&owner.bridge, Type::TEXT),
-                (&bindings, Type::TEXT_ARRAY),
-                (&topics, Type::TEXT_ARRAY),
-                (&received, Type::TIMESTAMPTZ_ARRAY),
             ],
         )
         .await?;

@@ -5,7 +5,7 @@ use bridge_postgres::{ConnectError, Connection, Prepare, TableRights, cause};
 use tokio_postgres::Error;
 use tokio_postgres::error::SqlState;
 
-use super::{BEGIN, one, progress};
+use super::{BEGIN, one, progress, retained};
 
 /// Only one replica at a time makes the tables. The number is the text `queue` in ASCII.
 const LOCK_SCHEMA: &str = "SELECT pg_advisory_xact_lock(x'7175657565'::bigint)";
@@ -31,7 +31,7 @@ const RIGHTS: [(&str, TableRights); 11] = [
     ("bridge_owner", ALL),
     ("bridge_progress", ALL),
     ("bridge_replica", ALL),
-    ("bridge_retained", ALL),
+    ("bridge_retained_record", ALL),
     ("bridge_state", ALL),
 ];
 /// The rights for the trail. A replica starts without them.
@@ -84,6 +84,9 @@ async fn create(client: &Connection, for_owner: bool) -> Result<(), ConnectError
         }
         if is_known(version) && for_owner && !client.has_table("bridge_progress").await? {
             client.batch_execute(progress::CREATE_TABLE).await?;
+        }
+        if is_known(version) && for_owner && !client.has_table("bridge_retained_record").await? {
+            retained::create_table(client).await?;
         }
         if is_known(version) && for_owner && !client.query_typed(LACKS_NOTE, &[]).await?.is_empty()
         {

@@ -88,18 +88,6 @@ CREATE TABLE bridge_kept (
 CREATE INDEX ON bridge_kept (owner) WHERE place <> 'dead_letter';
 CREATE INDEX ON bridge_kept (bridge, binding, reason, last_refusal) WHERE place = 'dead_letter';
 
--- The newest message of each topic that a destination has retained, from any replica.
-CREATE TABLE bridge_retained (
-    bridge   text        NOT NULL,
-    binding  text        NOT NULL,
-    digest   uuid        NOT NULL, -- of the topic, which may be too long for an index
-    topic    text        NOT NULL, -- at the source
-    received timestamptz NOT NULL,
-    noted    xid8        NOT NULL DEFAULT pg_current_xact_id(), -- the transaction that has written this
-    PRIMARY KEY (bridge, binding, digest)
-);
-CREATE INDEX ON bridge_retained (bridge, noted);
-
 -- For people: everything that waits, without payloads.
 CREATE VIEW bridge_waiting AS
 SELECT owner.bridge, owner.replica, binding, 'queue' AS place, message.number, message.id,

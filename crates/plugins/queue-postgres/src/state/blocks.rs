@@ -98,7 +98,7 @@ impl QueueState {
     /// Whether the end only has to drop blocks.
     pub(super) fn leaves_nothing(&self) -> bool {
         let mut slots = self.slots.values();
-        let noted = slots.all(|slot| slot.settled_kept.is_empty() && slot.retained.is_empty());
+        let noted = slots.all(|slot| slot.settled_kept.is_empty()) && !self.retained.has_unsaved();
         noted && self.blocks_if_empty().is_some()
     }
 

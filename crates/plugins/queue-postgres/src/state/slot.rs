@@ -1,8 +1,8 @@
 //! The queue, the deferred messages and the dead-letter counts of one binding.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
 
-use bridge_core::{BindingKey, Placement, Quantity, Seq, SeqMap, StoreUsage, Timestamp, Topic};
+use bridge_core::{BindingKey, Placement, Quantity, Seq, SeqMap, StoreUsage, Timestamp};
 
 use crate::database::{DeadLetterTotals, SettledRange, block_of};
 use crate::note::MemberShares;
@@ -66,8 +66,6 @@ pub(super) struct BindingState {
     /// How many messages have come from other owners or earlier runs, minus those that other
     /// replicas have taken.
     pub(super) carried_over: i64,
-    /// Retained messages of which the other replicas do not know yet: the newest of each topic.
-    pub(super) retained: HashMap<Topic, Timestamp>,
     /// Settled entries that are not written yet: in blocks, and kept ones.
     pub(super) settled: Vec<u64>,
     pub(super) settled_kept: Vec<u64>,

@@ -67,10 +67,11 @@ impl StoreShared {
     /// Reads which retained messages the replicas have sent since this was read before.
     pub(crate) async fn refresh_retained(&self) -> Result<(), StoreError> {
         let since = self.state().unknown_retained();
-        let limit = self.state().newest.max_topics();
+        let limit = self.retained().usage().limit;
         let learnt = self.database.retained(&self.owner(), since, limit).await?;
         let now = self.clock.wall();
-        self.state().update_retained(learnt, now);
+        self.state().update_retained(&learnt, now);
+        self.retained().mark_loaded();
         Ok(())
     }
 

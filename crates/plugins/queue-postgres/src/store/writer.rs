@@ -273,6 +273,9 @@ impl BatchWriter {
         match committed {
             Ok(committed) => {
                 self.shared.record_write();
+                self.shared
+                    .retained()
+                    .mark_saved(draft.batch.retained.through);
                 self.shared.state().complete_batch(draft, &committed);
                 Ok(())
             }
@@ -282,6 +285,10 @@ impl BatchWriter {
                 let (only_compacts, transfers) =
                     (draft.only_compacts, draft.batch.transfer.is_some());
                 self.shared.state().fail(draft, &failure);
+                if matches!(failure, StoreError::Full { .. }) {
+                    // Only the backlog can free the disk, so it must not wait for its records.
+                    self.shared.retained().release_waiting();
+                }
                 if only_compacts && matches!(refused, TransactionError::Failed(_)) {
                     warn!(
                         event = "table_kept",
@@ -403,5 +410,8 @@ impl Drop for OwnershipGuard {
         self.0.is_known_for(None);
         self.0.ownership.send_replace(Ownership::Closed);
         self.0.state().fail_all(&StoreError::Closed);
+        if self.0.state().writes_retained {
+            self.0.retained().detach();
+        }
     }
 }

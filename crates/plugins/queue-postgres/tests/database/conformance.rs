@@ -7,8 +7,8 @@ use std::time::Duration;
 use bridge_core::{
     BindingKey, Clock, DeadLetterInfo, DeferInfo, DeliveryStore as _, Message, MessageId,
     MessageStage, Move, MoveResult, Name, Permission, Placement, PutTarget, Quantity, ReadLimit,
-    Reason, RetainedTimes, Seq, Store, StoreError, StoreResources, StoredMessage, SystemClock,
-    Timestamp, Topic, View,
+    Reason, RetainedKey, RetainedStore, Seq, Store, StoreError, StoreResources, StoredMessage,
+    SystemClock, Timestamp, Topic, View,
 };
 use bridge_postgres::{DatabasePassword, PostgresSettings};
 use bridge_queue_postgres::{PostgresDatabase, QueueOwner, SharedStore};
@@ -315,11 +315,11 @@ fn i08_the_database_is_asked_for_a_retained_topic_that_the_store_has_forgotten()
     let server = runtime.block_on(Postgres::start());
     let test = UnderTest::new(&server, &runtime);
     let store = test.store.as_ref().unwrap();
-    store.limit_memory(bridge_core::MemoryBudget::default().with_cache_limit(16_000));
+    store.records().unwrap().set_limit(4);
     let (binding, at): (BindingKey, _) = ("route/a".parse().unwrap(), Timestamp::from_millis);
     let topic = |number| Topic::parse(&format!("t/{number}")).unwrap();
     for number in 10..30 {
-        let noted = store.retained(&binding, &topic(number), at(number));
+        let noted = store.retained(&binding, &topic(number), at(number), at(number));
         block_on(noted.unwrap()).unwrap();
     }
     let look_up = |number, received| {
@@ -331,6 +331,50 @@ fn i08_the_database_is_asked_for_a_retained_topic_that_the_store_has_forgotten()
     assert_eq!(look_up(10, 9), Some(true));
     assert_eq!([look_up(10, 11), look_up(0, 9)], [Some(false); 2]);
     assert_eq!(look_up(10, 29), None);
+}
+
+#[test]
+fn i08_the_next_replica_has_the_two_way_state_that_was_saved() {
+    let runtime = Runtime::new().unwrap();
+    let server = runtime.block_on(Postgres::start());
+    let first = UnderTest::new(&server, &runtime);
+    let key = RetainedKey::new("cloud", &Topic::parse("t").unwrap());
+    let records = first.store().retained_store().records().unwrap().clone();
+    let payload = Some(bridge_core::PayloadDigest::of(b"on"));
+    records.update(key, Timestamp::from_millis(1), |state| {
+        state.pending = payload;
+    });
+    let (saved, until_saved) = std::sync::mpsc::channel();
+    records.when_saved(move || saved.send(()).unwrap());
+    until_saved.recv().unwrap();
+    let mut next = UnderTest::new(&server, &runtime);
+    next.owner.bridge.clone_from(&first.owner.bridge);
+    next.open();
+    let known = next.store().retained_store().records().unwrap().get(key);
+    assert_eq!(known, records.get(key));
+}
+
+#[test]
+fn i08_the_retained_times_of_version_0_2_are_taken_over() {
+    let runtime = Runtime::new().unwrap();
+    let server = runtime.block_on(Postgres::start());
+    let mut test = UnderTest::new(&server, &runtime);
+    let old = format!(
+        "DROP TABLE bridge_retained_record; \
+         CREATE TABLE bridge_retained AS SELECT '{}' AS bridge, 'route/a@cloud@b' AS binding, \
+                't/' || n AS topic, to_timestamp(n) AS received FROM generate_series(1, 6000) AS n; \
+         GRANT SELECT ON bridge_retained TO PUBLIC",
+        test.owner.bridge
+    );
+    test.sql(&old);
+    test.reopen();
+    let records = test.store().retained_store().records().unwrap().clone();
+    let key = RetainedKey::new("cloud", &Topic::parse("t/6000").unwrap());
+    assert_eq!(
+        records.received(key),
+        Some(Timestamp::from_millis(6_000_000))
+    );
+    assert_eq!(records.usage().records, 6_000);
 }
 
 #[test]
@@ -347,8 +391,8 @@ fn i08_a_replica_that_adopts_a_queue_knows_which_retained_messages_are_old() {
     gone.put(&binding, &topic, old);
     let known = next
         .store()
-        .retained_times()
-        .retained(&binding, &topic, new);
+        .retained_store()
+        .retained(&binding, &topic, new, new);
     block_on(known.unwrap()).unwrap();
     let mut third = UnderTest::new(&server, &runtime);
     third.owner.bridge.clone_from(&gone.owner.bridge);

@@ -134,6 +134,9 @@ condition_types! {
     /// A route that skips replays gets them, because they look like live messages.
     ReplaysUnrecognised "replays_unrecognised", Warning, "BridgeSubscriptionRefused",
         "with MQTT 5, allow the filters that fetch retained messages; else add a session with its own login and without `bridge_bit`, let only this route read from it, and name the old session in `from.moved_from`";
+    /// The records of retained topics have recently reached their limit, and some were forgotten.
+    RetainedRecordsFull "retained_records_full", Warning, "BridgeRetainedRecordsFull",
+        "raise `limits.memory`; until then, an old retained message can come back on a two-way route, and a redriven one can lose its retain flag";
     /// The step `time` has recently read times that cannot be right.
     WrongClock "wrong_clock", Warning, "BridgeWrongClock",
         "set the clocks of these devices, or correct `zone`, `unit` or `max_age` of the step `time`; if all devices are named, check the clock of the bridge";

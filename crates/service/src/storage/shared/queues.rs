@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use bridge_core::{
     BindingKey, BoxFuture, DeadLetterSelector, DeliveryStore, Move, MoveResult, Name, PeerReplica,
-    PutTarget, QueueOwnership, ReadFrom, ReadLimit, Replicas, RetainedTimes, Seq, Store,
-    StoreError, StoreFuture, StoreResources, StoreUsage, StoredEntry, StoredMessage, Timestamp,
-    Topic, View,
+    PutTarget, QueueOwnership, ReadFrom, ReadLimit, Replicas, RetainedRecords, RetainedStore, Seq,
+    Store, StoreError, StoreFuture, StoreResources, StoreUsage, StoredEntry, StoredMessage,
+    Timestamp, Topic, View,
 };
 use bridge_queue_postgres::{QueueDatabase, QueueOwner, SharedStore};
-use bridge_runtime::{QueueNames, any_is_newer, merge_pages};
+use bridge_runtime::{QueueNames, merge_pages};
 use futures_util::future::try_join_all;
 use parking_lot::RwLock;
 
@@ -161,7 +161,7 @@ impl DeliveryStore for ReplicaQueues {
         })
     }
 
-    fn retained_times(&self) -> &dyn RetainedTimes {
+    fn retained_store(&self) -> &dyn RetainedStore {
         self
     }
 
@@ -174,12 +174,18 @@ impl DeliveryStore for ReplicaQueues {
     }
 }
 
-impl RetainedTimes for ReplicaQueues {
+impl RetainedStore for ReplicaQueues {
+    /// Both stores have the same records.
+    fn records(&self) -> Option<&Arc<RetainedRecords>> {
+        self.own.records()
+    }
+
     fn retained(
         &self,
         binding: &BindingKey,
         topic: &Topic,
         received: Timestamp,
+        now: Timestamp,
     ) -> Option<StoreFuture<()>> {
         // On standby, only messages of this process are sent.
         let store = if self.is_on_standby(binding) {
@@ -187,12 +193,11 @@ impl RetainedTimes for ReplicaQueues {
         } else {
             self.of(binding)
         };
-        store.retained_times().retained(binding, topic, received)
+        store.retained(binding, topic, received, now)
     }
 
     fn has_newer(&self, binding: &BindingKey, topic: &Topic, message: &StoredMessage) -> bool {
-        let mut stores = self.stores();
-        stores.any(|store| store.retained_times().has_newer(binding, topic, message))
+        self.own.has_newer(binding, topic, message)
     }
 
     fn look_up_newer(
@@ -201,11 +206,7 @@ impl RetainedTimes for ReplicaQueues {
         topic: &Topic,
         message: &StoredMessage,
     ) -> Option<StoreFuture<bool>> {
-        any_is_newer((self.stores()).filter_map(|store| {
-            store
-                .retained_times()
-                .look_up_newer(binding, topic, message)
-        }))
+        self.own.look_up_newer(binding, topic, message)
     }
 }
 

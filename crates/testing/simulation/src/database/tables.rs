@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use bridge_core::{
     BindingKey, DeadLetterInfo, DeadLetterSelector, MessageId, Placement, Quantity, ReadFrom,
-    ReadLimit, Seq, StoredEntry, StoredMessage, Timestamp, Topic,
+    ReadLimit, RetainedKey, RetainedRecord, Seq, StoredEntry, StoredMessage, Timestamp,
 };
 use bridge_queue_postgres::{
     BacklogTransfer, BlockIndex, BlockIndexEntry, CommitResult, DeadLetterTotals, KeptEntry,
     MovedEntry, OpenedQueues, OtherOwner, OwnerNote, QueueOwner, RedrivenDeadLetter,
-    RemovedDeadLetter, RetainedUpdates, SettledRange, TopicDigest, TransactionBatch, block_of,
+    RemovedDeadLetter, RetainedUpdates, SettledRange, TransactionBatch, block_of,
 };
 use tokio::time::Instant;
 
@@ -41,8 +41,7 @@ pub(super) struct Tables {
     blocks: BTreeMap<u64, Block>,
     latest_block: u64,
     kept: BTreeMap<(BindingKey, u64), KeptMessage>,
-    /// When the newest retained message of each topic was received.
-    retained: BTreeMap<(BindingKey, Topic), Timestamp>,
+    retained: BTreeMap<RetainedKey, RetainedRecord>,
     /// For the judge: the dead letters that an operator has deleted. A process that is killed before
     /// it gets the answer does not count them.
     pub(super) deleted: Vec<(BindingKey, Arc<StoredMessage>)>,
@@ -289,9 +288,9 @@ impl Tables {
         for done in batch.done {
             self.block(done.first).done.push(done);
         }
-        for (binding, topic, received) in batch.retained {
-            let newest = self.retained.entry((binding, topic)).or_default();
-            *newest = received.max(*newest);
+        for (key, record) in batch.retained.entries {
+            let known = self.retained.entry(key).or_default();
+            *known = known.merged(record, Timestamp::from_millis(u64::MAX));
         }
         CommitResult { redriven, deleted }
     }
@@ -524,20 +523,15 @@ impl Tables {
         totals.into_iter().collect()
     }
 
-    pub(super) fn retained_at(&self, binding: &BindingKey, topic: &Topic) -> Option<Timestamp> {
-        self.retained
-            .get(&(binding.clone(), topic.clone()))
-            .copied()
+    pub(super) fn retained_at(&self, key: RetainedKey) -> Option<Timestamp> {
+        self.retained.get(&key).map(|record| record.received)
     }
 
-    pub(super) fn retained(&self) -> RetainedUpdates {
-        let retained = self.retained.iter();
-        let retained = retained
-            .map(|((binding, topic), received)| (TopicDigest::of(binding, topic), *received));
-        RetainedUpdates {
-            retained: retained.collect(),
-            next: 0,
-        }
+    pub(super) fn retained(&self, limit: u64) -> RetainedUpdates {
+        let mut entries: Vec<_> = self.retained.clone().into_iter().collect();
+        entries.sort_by_key(|(_, record)| std::cmp::Reverse(record.sequence));
+        entries.truncate(limit.try_into().unwrap());
+        RetainedUpdates { entries, next: 0 }
     }
 }
 

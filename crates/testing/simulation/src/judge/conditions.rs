@@ -224,6 +224,7 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         Type::StoreDamaged => plan.has(|trouble| *trouble == Trouble::PowerCut(true)),
         Type::QueueUnattended => is_stranded || plan.shared && within(SOON, &restarts),
         Type::MemberAway => plan.spare && within(SOON, &restarts),
+        Type::RetainedRecordsFull => plan.cache_limit.is_some(),
         // No world has a cause for these.
         Type::DestinationOverloaded
         | Type::DeadLettersFull

@@ -161,6 +161,7 @@ impl GroupJudge<'_> {
             let has_cause = match condition.kind {
                 ConditionType::DestinationDown => is_cut_off,
                 ConditionType::ClientIdTaken => was_displaced,
+                ConditionType::RetainedRecordsFull => self.plan.cache_limit.is_some(),
                 _ => false,
             };
             if !has_cause {

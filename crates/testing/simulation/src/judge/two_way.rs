@@ -4,17 +4,15 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
-use bridge_testkit::{Exception, ProtocolLevel};
+use bridge_testkit::Exception;
 use tokio::time::Instant;
 
 use super::{Finding, Times, faults_at};
 use crate::bridge::Bridge;
-use crate::broker::{Arrival, OverlapCopies, Record, RetainedChange, number_of};
+use crate::broker::{Arrival, Record, RetainedChange, SAVE_INTERVAL, number_of};
 use crate::plan::{CLOUD, DESTINATIONS, Plan, SOURCE, Trouble, TwoWayEdit, TwoWaySetup};
 use crate::surroundings::Surroundings;
 
-/// A session saves its retained messages within this time.
-const SAVE_DELAY: Duration = Duration::from_secs(12);
 /// The bridge has subscribed, and has recorded the need for a restore, this long after it has connected.
 const START_DELAY: Duration = Duration::from_secs(3);
 /// A message of the writer needs at most this long to stop a restore, unless a fault holds it up.
@@ -23,9 +21,8 @@ const RESTORE_DELAY: Duration = Duration::from_millis(200);
 const STORE_DELAY: Duration = Duration::from_secs(30);
 
 /// One topic, and the records of the two brokers.
-struct TopicJudge<'a> {
+struct TwoWayJudge<'a> {
     plan: &'a Plan,
-    bridges: &'a [Bridge],
     begun: Instant,
     /// The broker of the writer.
     writer: BrokerSide,
@@ -66,9 +63,8 @@ pub fn judge_two_way(
             }
         };
         let writer = TwoWaySetup::writer_of(topic);
-        let judge = TopicJudge {
+        let judge = TwoWayJudge {
             plan,
-            bridges,
             begun: times.begun,
             writer: side(writer),
             other: side(if writer == SOURCE { CLOUD } else { SOURCE }),
@@ -150,7 +146,7 @@ impl BrokerSide {
     }
 }
 
-impl TopicJudge<'_> {
+impl TwoWayJudge<'_> {
     /// I08: at the broker of the writer, the bridge replaces no message of that writer with another one.
     fn the_writer_is_never_set_back(&self) -> Vec<(Instant, Finding)> {
         let (mut findings, mut latest) = (Vec::new(), None);
@@ -198,24 +194,27 @@ impl TopicJudge<'_> {
         let is_ordered = self.plan.two_way.is_some_and(|it| it.is_ordered);
         missed
             .filter(|_| (may_restore || is_ordered) && truth.is_none())
-            .or(Exception::first_of([
-                (
-                    self.was_not_recorded(number, at),
-                    Exception::KnownTwoWayUnrecorded,
-                ),
-                (
-                    may_restore && self.was_fetched_before(written, &sent),
-                    Exception::RetainedDuringRestore,
-                ),
-                (
-                    self.replays_look_live() && sent.iter().any(|at| self.store_fails_at(*at)),
-                    Exception::KnownTwoWayLateReplay,
-                ),
-                (
-                    may_restore && self.other.has_refused(truth, at - RESTORE_DELAY),
-                    Exception::KnownTwoWayRefused,
-                ),
-            ]))
+            .or(self.excuse_for_older_save(&self.other, at))
+            .or((may_restore && self.was_fetched_before(written, &sent))
+                .then_some(Exception::RetainedDuringRestore))
+    }
+
+    /// The excuse if a broker has lost a change of the topic before `until`, by a return to its last save.
+    fn excuse_for_older_save(&self, side: &BrokerSide, until: Instant) -> Option<Exception> {
+        let faults = self.plan.faults.iter();
+        let crashes = faults.filter(|it| it.trouble == Trouble::OlderSave(side.host));
+        let mut crashes = crashes
+            .map(|it| self.begun + it.at)
+            .filter(|at| *at <= until);
+        let loses_change = |crash: Instant| {
+            side.record.retained.iter().any(|(at, change)| {
+                matches!(change, RetainedChange::Set { topic, .. } if *topic == side.topic)
+                    && (*at..*at + SAVE_INTERVAL).contains(&crash)
+            })
+        };
+        crashes
+            .any(loses_change)
+            .then_some(Exception::RetainedOlderSave)
     }
 
     /// The faults that last at `time`, or have ended at most `slack` before it.
@@ -292,31 +291,6 @@ impl TopicJudge<'_> {
         self.excuse_for_set_back(write, next).filter(|_| is_older)
     }
 
-    /// Whether the replays of the other broker look like live messages.
-    fn replays_look_live(&self) -> bool {
-        let protocol = match self.other.host {
-            SOURCE => self.plan.source_protocol,
-            _ => self.plan.protocols[0],
-        };
-        let is_unmarked =
-            (self.plan.two_way).is_some_and(|it| it.overlap == OverlapCopies::Unmarked);
-        protocol == ProtocolLevel::V311 || is_unmarked
-    }
-
-    /// Whether the bridge has published `number` at the other broker, and has lost the record of that
-    /// before the time `until`.
-    fn was_not_recorded(&self, number: Option<u64>, until: Instant) -> bool {
-        self.other.arrivals_of(number).any(|arrival| {
-            let mut kills = self.bridges.iter().flat_map(Bridge::kills);
-            let unsaved = arrival.connected..=until.min(arrival.at + SAVE_DELAY);
-            let ends = self.other.record.ended.values();
-            let mut ends = ends.filter(|at| (arrival.at..=until).contains(*at));
-            let is_full = |it: &Trouble| *it == Trouble::DiskFull;
-            kills.any(|at| unsaved.contains(at))
-                || ends.any(|at| self.plan.pair || self.faults_at(*at, SAVE_DELAY).any(is_full))
-        })
-    }
-
     /// Whether a broker has lost its data after `written`, and the bridge could not notice or record that.
     fn has_missed_a_loss(&self, written: Instant) -> bool {
         [&self.writer, &self.other].into_iter().any(|side| {
@@ -338,11 +312,14 @@ impl TopicJudge<'_> {
         let missed = self.excuse_for_missed_deletion(written..Instant::now());
         let is_unnoticed = self.has_missed_a_loss(written);
         let mut losses = writer.emptied().filter(|at| *at >= written);
-        let was_refused = losses.any(|at| other.has_refused(truth, at));
+        // The restore cannot bring a message that its source has refused, and it must not bring an older one.
+        let was_refused =
+            writer.retained.is_none() && losses.any(|at| other.has_refused(truth, at));
+        let older_save = |side| self.excuse_for_older_save(side, Instant::now());
         let excuse = consequence
+            .or(older_save(writer).or(older_save(other)))
             .or(missed.filter(|_| truth.is_none()))
-            .or(is_unnoticed.then_some(Exception::RetainedRestoreInterrupted))
-            .or(was_refused.then_some(Exception::KnownTwoWayRefused));
+            .or((is_unnoticed || was_refused).then_some(Exception::RetainedRestoreInterrupted));
         let seen = format!(
             "{} ends with {:?} at {}, but with {:?} at {}",
             writer.topic, writer.retained, writer.host, other.retained, other.host
@@ -359,7 +336,9 @@ impl TopicJudge<'_> {
             third.topic, third.retained, third.host
         );
         // That route gets no messages that the bridge has restored.
-        (is_missing && self.writer.emptied().count() == 0).then(|| Finding::new("I08", seen))
+        let excuse = self.excuse_for_older_save(&self.writer, Instant::now());
+        (is_missing && self.writer.emptied().count() == 0)
+            .then(|| Finding::new("I08", seen).unless(excuse))
     }
 
     /// I07: a message that the bridge has got live and has acknowledged reaches the other broker. Without the

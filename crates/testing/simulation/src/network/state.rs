@@ -14,8 +14,8 @@ const DELAY: Duration = Duration::from_millis(2);
 
 /// A disk, a database or a lease store that keeps documents.
 pub trait StateHost: fmt::Debug + Send + Sync {
-    /// Fails if the host cannot serve a request now.
-    fn admit(&self, writes: bool) -> BoxFuture<'_, Result<(), StoreError>>;
+    /// Fails if the host cannot serve a request now. `creates` says that the request makes a new document.
+    fn admit(&self, creates: bool) -> BoxFuture<'_, Result<(), StoreError>>;
 }
 
 /// The access of one process to documents that outlive it. If the process is killed, its last write
@@ -33,10 +33,10 @@ pub struct StateLine {
 impl StateLine {
     async fn ask<T>(
         &self,
-        writes: bool,
+        creates: bool,
         request: impl Future<Output = Result<T, StoreError>>,
     ) -> Result<T, StoreError> {
-        self.host.admit(writes).await?;
+        self.host.admit(creates).await?;
         self.travel().await;
         let answer = request.await;
         self.travel().await;
@@ -63,9 +63,8 @@ impl StateStore for StateLine {
         old: Option<&'a str>,
         new: Option<&'a str>,
     ) -> BoxFuture<'a, Result<bool, StoreError>> {
-        Box::pin(self.ask(
-            true,
-            async move { self.documents.replace(name, old, new).await },
-        ))
+        Box::pin(self.ask(old.is_none(), async move {
+            self.documents.replace(name, old, new).await
+        }))
     }
 }

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::{DESTINATIONS, Draw, Fault, Plan, SOURCE, Trouble};
-use crate::broker::{BrokerRefusal, OverlapCopies, Rule, Which, matches};
+use crate::broker::{BrokerRefusal, OverlapCopies, Rule, SAVE_INTERVAL, Which, matches};
 use crate::network::Direction;
 
 /// The seeds from this one on give worlds with a two-way route.
@@ -151,9 +151,14 @@ impl TwoWayFile {
             } else {
                 "persistent"
             };
+            let save_interval = if host == DESTINATIONS[1] {
+                format!(", save_interval: {SAVE_INTERVAL:?}")
+            } else {
+                String::new()
+            };
             format!(
                 "  {host}{session_version}: {{ id: {host}, url: 'mqtt://{host}', protocol: {protocol}, \
-                 client_id: {host}{client_version}, session_mode: {mode} }}\n"
+                 client_id: {host}{client_version}, session_mode: {mode}{save_interval} }}\n"
             )
         };
         let delivery = match self.mode {
@@ -204,6 +209,7 @@ impl Plan {
         if shared {
             draw.database_faults(&mut faults, span);
         }
+        faults.extend(Draw(SeededRng::new(!seed)).older_saves(span));
         faults.sort_by_key(|fault| fault.at);
         let overlaps = [
             OverlapCopies::One,
@@ -268,6 +274,24 @@ impl Draw {
             (at, publish)
         };
         (0..).zip(times).map(message).collect()
+    }
+
+    /// Crashes of brokers that save only at intervals. Most hit the destination of the one-way route.
+    fn older_saves(&mut self, span: Duration) -> Vec<Fault> {
+        let (third, lasts) = (DESTINATIONS[1], Duration::from_secs(1));
+        let fault = |at, trouble| Fault { at, lasts, trouble };
+        let host = match self.between(0, 19) {
+            0..=3 => third,
+            4 => self.pick(&[SOURCE, CLOUD]),
+            _ => return Vec::new(),
+        };
+        let route = fault(
+            Duration::from_secs(2),
+            Trouble::TwoWayEdit(TwoWayEdit::AddRoute),
+        );
+        let crashes = (0..self.between(1, 3))
+            .map(|_| fault(self.time_within(span), Trouble::OlderSave(host)));
+        crashes.chain((host == third).then_some(route)).collect()
     }
 
     fn two_way_faults(&mut self, protocols: [ProtocolLevel; 2], span: Duration) -> Vec<Fault> {

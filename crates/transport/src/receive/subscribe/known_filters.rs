@@ -17,7 +17,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{StateStore, StoreError};
+use bridge_core::{StateStore, StoreError, TopicFilter};
 use bridge_transport_kit::SessionState;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
@@ -34,6 +34,8 @@ const OTHER_STORE_TIMEOUT: Duration = Duration::from_secs(1);
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// The beginning of the key of the note that a stop leaves.
 const AT_STOP: &str = "at stop";
+/// The end of the audience of a two-way filter that may still get replays which look like live messages.
+pub(super) const REPLAYING: &str = "\nreplaying";
 
 /// Filters with their audiences.
 pub(in crate::receive) type FilterAudiences = BTreeMap<String, String>;
@@ -89,6 +91,11 @@ impl KnownFilters {
     /// The key of the note that a stop leaves, in place of a broker.
     pub(in crate::receive) fn note_key(&self) -> String {
         format!("{AT_STOP} {}", self.config.name)
+    }
+
+    /// The store of the session.
+    pub(in crate::receive) fn store(&self) -> &dyn StateStore {
+        &*self.state.own
     }
 
     /// Another replica may have changed the record.
@@ -236,6 +243,14 @@ impl KnownFilters {
 
     pub(in crate::receive) fn is_empty(&self) -> bool {
         self.cache().by_broker.values().all(BTreeMap::is_empty)
+    }
+
+    /// The filters for which a broker may still have replays that look like live messages.
+    pub(in crate::receive) fn replaying(&self) -> Vec<TopicFilter> {
+        let cache = self.cache();
+        let all = cache.by_broker.values().flatten();
+        let replaying = all.filter(|(_, audience)| audience.ends_with(REPLAYING));
+        replaying.filter_map(|(it, _)| it.parse().ok()).collect()
     }
 
     /// The filters that the broker may keep for this client.

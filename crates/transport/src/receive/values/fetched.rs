@@ -5,14 +5,16 @@
 //! newest message. So such a fetch is repeated after the backlog, for the topics that live messages
 //! have changed.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use bridge_core::{FilterTrie, Message, QoS, RetainedReplay, Subscription, TopicFilter};
+use bridge_core::{
+    FilterTrie, Message, QoS, RetainedReplay, Subscription, Timestamp, TopicFilter, digest_of,
+};
 
 use super::replays::{END_AFTER, MAX_TOPICS, Receivers};
-use crate::retained::echoes::digest_of;
+use crate::retained::ReplayRule;
 
 /// The identifier of a live subscription that needs no other one. A broker may send one copy for
 /// several subscriptions, and this copy must not look like that of a fetch.
@@ -20,21 +22,33 @@ pub(in crate::receive) const LIVE_IDENTIFIER: NonZeroU32 = NonZeroU32::MIN;
 /// The last 256 identifiers are for fetches.
 pub(in crate::receive) const FIRST_FETCH_IDENTIFIER: u32 = 268_435_200;
 
+/// The fetches of a session that are not over.
+#[derive(Debug, Default)]
+pub(in crate::receive) struct Fetches {
+    by_identifier: BTreeMap<u32, Fetch>,
+    /// The number of the latest one.
+    number: u8,
+}
+
 /// The retained messages of some subscriptions, for some bindings. Topics and payloads are digests.
 #[derive(Debug, Default)]
 pub(in crate::receive) struct Fetch {
     pub(in crate::receive) subscriptions: Vec<Subscription>,
     pub(in crate::receive) receivers: Receivers,
     /// The topics on which a retained message that has crossed a two-way route before is left out.
-    pub(in crate::receive) skips_known: FilterTrie<()>,
+    pub(in crate::receive) skips_forwarded: FilterTrie<()>,
     /// On two-way topics too, the fetch takes the retained messages that the bridge itself has published.
     pub(in crate::receive) takes_own: bool,
+    /// See [`RetainedReplay::written_since`].
+    pub(in crate::receive) written_since: Option<Timestamp>,
     /// Messages may have waited at the broker when it sent the retained messages.
     pub(in crate::receive) passed_backlog: bool,
     /// How many retained messages have arrived.
     pub(in crate::receive) values: u64,
     /// When the fetch ended. Some brokers still send retained messages afterwards.
     pub(in crate::receive) ended: Option<Duration>,
+    /// The fetch takes no more messages.
+    is_closed: bool,
     places: FilterTrie<usize>,
     /// The indexes of the subscriptions that have got a retained message.
     found: BTreeSet<usize>,
@@ -45,6 +59,83 @@ pub(in crate::receive) struct Fetch {
     /// In a repetition, the live messages to check.
     to_verify: Option<HashMap<u64, u64>>,
 }
+
+// === impl Fetches ===
+
+impl Fetches {
+    /// The subscription identifier of the latest fetch.
+    pub(in crate::receive) fn identifier(&self) -> u32 {
+        FIRST_FETCH_IDENTIFIER + u32::from(self.number)
+    }
+
+    pub(in crate::receive) fn latest(&mut self) -> &mut Fetch {
+        self.by_identifier.entry(self.identifier()).or_default()
+    }
+
+    /// How many retained messages the latest fetch has brought.
+    pub(in crate::receive) fn values(&self) -> u64 {
+        (self.by_identifier.get(&self.identifier())).map_or(0, |fetch| fetch.values)
+    }
+
+    /// Adds a fetch. Earlier ones stay only if they still need their check.
+    pub(in crate::receive) fn begin(&mut self, fetch: Fetch) {
+        let is_replaced = |earlier: &Fetch| {
+            !fetch.is_repetition()
+                && earlier.subscriptions == fetch.subscriptions
+                && earlier.receivers == fetch.receivers
+                && earlier.written_since >= fetch.written_since
+        };
+        (self.by_identifier).retain(|_, it| it.needs_check() && !is_replaced(it));
+        self.number = self.number.wrapping_add(1);
+        *self.latest() = fetch;
+    }
+
+    /// A fetch that needs a check after the backlog, with its identifier.
+    pub(in crate::receive) fn unchecked(&self) -> Option<(u32, &Fetch)> {
+        let mut all = self.by_identifier.iter();
+        all.find_map(|(identifier, it)| it.needs_check().then_some((*identifier, it)))
+    }
+
+    pub(in crate::receive) fn remove(&mut self, identifier: u32) {
+        self.by_identifier.remove(&identifier);
+    }
+
+    /// The connection has ended. Returns whether that has happened amid the messages of a fetch.
+    pub(in crate::receive) fn disconnected(&mut self) -> bool {
+        let is_interrupted = |fetch: &Fetch| fetch.ended.is_none() && fetch.values > 0;
+        let was_interrupted = self.by_identifier.values().any(is_interrupted);
+        (self.by_identifier).retain(|_, fetch| fetch.ended.is_some() && fetch.needs_check());
+        was_interrupted
+    }
+
+    /// Records a message of a live subscription.
+    pub(in crate::receive) fn live(&mut self, message: &Message, now: Duration) {
+        // The latest fetch stays for the renewal that may follow it, but needs its topics no longer.
+        for fetch in self.by_identifier.values_mut().filter(|it| !it.is_closed) {
+            if fetch.is_over(now) {
+                (fetch.fetched, fetch.live, fetch.to_verify) = Default::default();
+                (fetch.is_closed, fetch.passed_backlog, fetch.was_superseded) =
+                    (true, false, false);
+            } else if message.retain {
+                fetch.live(message);
+            }
+        }
+    }
+
+    /// Records a message of the fetch with this identifier. Returns who gets it, unless it is left out.
+    pub(in crate::receive) fn value(
+        &mut self,
+        identifier: u32,
+        message: &Message,
+    ) -> Option<(RetainedReplay, ReplayRule)> {
+        let fetch = self.by_identifier.get_mut(&identifier);
+        let fetch = fetch.filter(|it| message.retain && !it.is_closed)?;
+        let skips_forwarded = !fetch.skips_forwarded.matching(&message.topic).is_empty();
+        Some((fetch.value(message)?, fetch.rule(skips_forwarded)))
+    }
+}
+
+// === impl Fetch ===
 
 impl Fetch {
     pub(in crate::receive) fn new(subscriptions: Vec<Subscription>, receivers: Receivers) -> Self {
@@ -58,14 +149,14 @@ impl Fetch {
     }
 
     /// Records a retained message of a live subscription.
-    pub(in crate::receive) fn live(&mut self, message: &Message) {
+    fn live(&mut self, message: &Message) {
         if !self.places.matching(&message.topic).is_empty() {
             remember(&mut self.live, digests(message));
         }
     }
 
     /// Records a fetched message. Returns who gets it, unless it is left out.
-    pub(in crate::receive) fn value(&mut self, message: &Message) -> Option<RetainedReplay> {
+    fn value(&mut self, message: &Message) -> Option<RetainedReplay> {
         let places = self.places.matching(&message.topic);
         let matching = places.iter().filter_map(|at| self.subscriptions.get(*at));
         let qos = matching.map(|asked| asked.qos).max()?.min(QoS::AtLeastOnce);
@@ -79,9 +170,18 @@ impl Fetch {
         let differs = |all: &HashMap<_, _>| all.get(&topic).is_some_and(|it| *it != payload);
         let is_superseded = differs(&self.live);
         self.was_superseded |= is_superseded;
-        let bindings = self.receivers.clone();
-        (!is_superseded && self.to_verify.as_ref().is_none_or(differs))
-            .then_some(RetainedReplay { bindings, qos })
+        (!is_superseded && self.to_verify.as_ref().is_none_or(differs)).then(|| RetainedReplay {
+            written_since: self.written_since,
+            ..RetainedReplay::new(self.receivers.clone(), qos)
+        })
+    }
+
+    /// What the receivers get of the known retained messages of two-way topics.
+    pub(in crate::receive) fn rule(&self, skips_forwarded: bool) -> ReplayRule {
+        ReplayRule {
+            skips_forwarded,
+            own_receivers: self.receivers.clone().filter(|_| self.takes_own),
+        }
     }
 
     /// The subscriptions that have got no retained message.
@@ -95,11 +195,11 @@ impl Fetch {
     }
 
     /// Whether an older live message may have replaced a fetched retained message.
-    pub(in crate::receive) const fn needs_check(&self) -> bool {
+    const fn needs_check(&self) -> bool {
         (self.passed_backlog || self.was_superseded) && self.values > 0 && !self.is_repetition()
     }
 
-    pub(in crate::receive) fn is_over(&self, now: Duration) -> bool {
+    fn is_over(&self, now: Duration) -> bool {
         !self.needs_check() && self.ended.is_some_and(|ended| now > ended + END_AFTER)
     }
 
@@ -114,8 +214,9 @@ impl Fetch {
         let found = found.filter(|asked| granted.contains(asked)).cloned();
         (!to_verify.is_empty()).then(|| Self {
             to_verify: Some(to_verify),
-            skips_known: self.skips_known.clone(),
+            skips_forwarded: self.skips_forwarded.clone(),
             takes_own: self.takes_own,
+            written_since: self.written_since,
             ..Self::new(found.collect(), self.receivers.clone())
         })
     }

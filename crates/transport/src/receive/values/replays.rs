@@ -8,9 +8,9 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{BindingKey, FilterTrie, Message, QoS, RetainedReplay, Topic, TopicFilter};
-
-use crate::retained::echoes::digest_of;
+use bridge_core::{
+    BindingKey, FilterTrie, Message, QoS, RetainedReplay, Topic, TopicFilter, digest_of,
+};
 
 /// Many brokers queue this many messages for a client by default, and drop further ones.
 pub(in crate::receive) const USUAL_QUEUE_LIMIT: u64 = 1_000;
@@ -157,14 +157,11 @@ impl ReplayTracker {
                 self.at_limit = Some(replay.filter.clone());
             }
         }
-        replay.owns_flag.then(|| RetainedReplay {
-            bindings: replay.receivers.clone(),
-            qos: message.qos,
-        })
+        (replay.owns_flag).then(|| RetainedReplay::new(replay.receivers.clone(), message.qos))
     }
 
     /// The index of the latest replay that can bring `topic`.
-    pub(in crate::receive) fn place_of(&mut self, topic: &Topic) -> Option<usize> {
+    fn place_of(&mut self, topic: &Topic) -> Option<usize> {
         let filters = self.latest.iter().map(|replay| &replay.filter);
         let places = self
             .places

@@ -4,6 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::time::Duration;
 
+use bridge_core::{MemoryBudget, RetainedKey, RetainedStore as _, Timestamp};
+use bridge_queue::{Journal, JournalOptions};
 use bridge_runtime::ConditionType as Type;
 use bridge_testkit::systems::HttpApp;
 use bridge_testkit::{
@@ -27,6 +29,7 @@ pub(super) async fn all(views: &Views) {
         retired(views),
         unrouted(views),
         unrecognised_replays(views),
+        too_many_retained_topics(views),
         steps(views),
     );
 }
@@ -128,6 +131,36 @@ async fn unrecognised_replays(views: &Views) {
     views
         .show(&env.bridge, Type::ReplaysUnrecognised, "cannot skip")
         .await;
+}
+
+/// A data folder has more records than the memory budget has room for.
+async fn too_many_retained_topics(views: &Views) {
+    let mut env = Fixture::start(with_admin).await;
+    env.bridge.stop().await;
+    let (journal, _) =
+        Journal::open(&env.installation.data_dir(), JournalOptions::default()).unwrap();
+    let (records, at) = (journal.records().unwrap(), Timestamp::from_millis(1));
+    for topic in 0..MemoryBudget::new(0).retained_records() {
+        records.note(RetainedKey { session: 1, topic }, at, at);
+    }
+    drop(journal);
+    env.installation
+        .edit(|yaml| format!("limits: {{ memory: 64 MiB }}\n{yaml}"));
+    env.replace("topics:", "no_local: true, topics:");
+    env.bridge.relaunch();
+    env.publish([RawPublish::new("v/a", "1").retained()]).await;
+    views
+        .show(
+            &env.bridge,
+            Type::RetainedRecordsFull,
+            "has forgotten the older half",
+        )
+        .await;
+    let port = Some(env.bridge.monitor_port());
+    (views
+        .prometheus
+        .until("BridgeRetainedRecordsFull", port, true))
+    .await;
 }
 
 /// The broker has a backlog for a filter that the file has lost.

@@ -9,13 +9,15 @@
 //! The reader then delays its acknowledgements for a moment. If more messages arrive all the same, the
 //! window had room.
 
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use bridge_core::{SourceConnection as _, SourceState, SourceWindow};
+use bridge_core::{SourceState, SourceWindow};
 use tokio::time::{Instant, sleep};
 
-use super::{MqttReader, ReaderShared};
+use super::SubscriberShell;
+use crate::SessionConfig;
+use crate::receive::ack::AckSender;
+use crate::receive::inbox::Inbox;
 
 /// The request is an UNSUBSCRIBE for this filter, which has no subscription.
 const UNUSED_FILTER: &str = "mqtt-bridge/end-of-backlog";
@@ -28,52 +30,68 @@ const MIN_DELAY: Duration = Duration::from_millis(100);
 /// A delay slows a real backlog down. So the next one comes after this multiple of its length.
 const DELAY_SPACING: u32 = 8;
 
-/// Completes when the messages that the broker has now are given out; `None` if the connection ends before.
-/// A ping is enough for this if the window cannot have been full meanwhile.
-pub(super) async fn caught_up(reader: &MqttReader) -> Option<()> {
-    let (shared, line) = (&*reader.shared, &reader.shared.acks.line);
-    let (connection, before) = (shared.counters.connects.get(), line.unacknowledged());
-    reader.round_trip().await;
-    let open = line.unacknowledged().end.saturating_sub(before.start);
-    let received = line.received_count();
-    if open >= SourceWindow::SMALLEST.min(shared.config.window(0).messages) {
-        settled_on_this_connection(shared, false).await?;
+/// Looks for the end of the backlog of one session.
+#[derive(Debug, Clone, Copy)]
+pub(in crate::receive) struct BacklogProbe<'a> {
+    pub(in crate::receive) config: &'a SessionConfig,
+    pub(in crate::receive) subscriptions: &'a SubscriberShell,
+    pub(in crate::receive) acks: &'a AckSender,
+    pub(in crate::receive) inbox: &'a Inbox,
+}
+
+impl BacklogProbe<'_> {
+    /// Completes when the messages that the broker has now are given out. Returns `false` if the connection
+    /// ends before. A ping is enough for this if the window cannot have been full meanwhile.
+    pub(in crate::receive) async fn caught_up(self) -> bool {
+        let (line, connects) = (&self.acks.line, &self.acks.counters.connects);
+        let (connection, before) = (connects.get(), line.unacknowledged());
+        line.ping_round_trip().await;
+        let open = line.unacknowledged().end.saturating_sub(before.start);
+        let received = line.received_count();
+        if open >= SourceWindow::SMALLEST.min(self.config.window(0).messages)
+            && settled_on_this_connection(self, false).await.is_none()
+        {
+            return false;
+        }
+        // Wait until the messages that arrived before the PINGRESP have left the inbox. It may never
+        // become empty, because later messages keep arriving.
+        loop {
+            sleep(PAUSE).await;
+            if connects.get() != connection || self.subscriptions.state().get() == SourceState::Down
+            {
+                return false;
+            }
+            if self.inbox.len() as u64 <= line.received_count().saturating_sub(received) {
+                return true;
+            }
+        }
     }
-    // Wait until the messages that arrived before the PINGRESP have left the inbox. It may never
-    // become empty, because later messages keep arriving.
-    loop {
-        sleep(PAUSE).await;
-        let is_same = shared.counters.connects.get() == connection;
-        (is_same && shared.state.get() != SourceState::Down).then_some(())?;
-        if shared.inbox.len() as u64 <= line.received_count().saturating_sub(received) {
-            return Some(());
+
+    /// Completes when the broker has answered the subscriptions and ended the old ones, and the messages
+    /// that it had at that time have settled. A lost connection only delays this.
+    pub(in crate::receive) async fn settled(self) {
+        let state = self.subscriptions.state();
+        while settled_on_this_connection(self, true).await.is_none() {
+            sleep(PAUSE).await;
+            if state.get() == SourceState::Down {
+                state.changed(SourceState::Down).await;
+            }
         }
     }
 }
 
-/// Completes when the broker has answered the subscriptions and ended the old ones, and the messages
-/// that it had at that time have settled. A lost connection only delays this.
-pub(super) async fn settled(shared: &ReaderShared) {
-    while settled_on_this_connection(shared, true).await.is_none() {
-        sleep(PAUSE).await;
-        if shared.state.get() == SourceState::Down {
-            shared.state.changed(SourceState::Down).await;
-        }
-    }
-}
-
-async fn settled_on_this_connection(shared: &ReaderShared, drains: bool) -> Option<()> {
+async fn settled_on_this_connection(session: BacklogProbe<'_>, drains: bool) -> Option<()> {
     let probe = WindowProbe {
-        shared,
+        session,
         drains,
-        connection: shared.counters.connects.get(),
+        connection: session.acks.counters.connects.get(),
     };
-    let line = &shared.acks.line;
+    let line = &session.acks.line;
     // Without a subscription nothing new arrives, so only an empty window counts.
-    let window = if shared.wanted.borrow().subscriptions.is_empty() {
+    let window = if session.subscriptions.wanted().subscriptions.is_empty() {
         0
     } else {
-        shared.config.window(0).messages
+        session.config.window(0).messages
     };
     let (mut most, mut confirmations) = (0, 0);
     let mut next_delay = Instant::now();
@@ -118,7 +136,7 @@ async fn settled_on_this_connection(shared: &ReaderShared, drains: bool) -> Opti
 /// Looks at the window of one connection. Each method returns `None` if this connection has ended,
 /// or if its subscriptions have changed.
 struct WindowProbe<'a> {
-    shared: &'a ReaderShared,
+    session: BacklogProbe<'a>,
     connection: u64,
     /// Whether the old subscriptions must have ended too.
     drains: bool,
@@ -127,24 +145,25 @@ struct WindowProbe<'a> {
 impl WindowProbe<'_> {
     async fn pause(&self) -> Option<()> {
         sleep(PAUSE).await;
-        let is_same = self.shared.counters.connects.get() == self.connection;
-        let is_leaving = self.shared.leaving.load(Ordering::Relaxed);
-        let has_stale = self.drains && self.shared.has_stale.load(Ordering::Relaxed);
-        (is_same && !is_leaving && !has_stale && self.shared.is_answered()).then_some(())
+        let is_same = self.session.acks.counters.connects.get() == self.connection;
+        let is_leaving = self.session.acks.is_leaving();
+        let has_stale = self.drains && self.session.subscriptions.subscriber().has_stale();
+        (is_same && !is_leaving && !has_stale && self.session.subscriptions.is_answered())
+            .then_some(())
     }
 
     /// Sends a request, and waits for its answer.
     async fn round_trip(&self) -> Option<()> {
-        let line = &self.shared.acks.line;
+        let line = &self.session.acks.line;
         line.limiter.request_turn().await;
         let answer = line.unsubscribe(&[UNUSED_FILTER.to_owned()])?;
-        let timeout = self.shared.config.answer_timeout;
+        let timeout = self.session.config.answer_timeout;
         line.granted(answer, timeout).await.ok().map(drop)
     }
 
     /// Waits until the messages before the number `end` are acknowledged.
     async fn acknowledged(&self, end: u64) -> Option<()> {
-        while self.shared.acks.line.unacknowledged().start < end {
+        while self.session.acks.line.unacknowledged().start < end {
             self.pause().await?;
         }
         Some(())
@@ -153,8 +172,8 @@ impl WindowProbe<'_> {
     /// Whether a message arrives after the broker has had the time to fill its window, although no
     /// acknowledgement has made room. If so, this waits until the earlier messages have settled.
     async fn grows_without_acks(&self, window: u64) -> Option<bool> {
-        let (line, begun) = (&self.shared.acks.line, Instant::now());
-        let delay = self.shared.acks.delay();
+        let (line, begun) = (&self.session.acks.line, Instant::now());
+        let delay = self.session.acks.delay();
         let start = line.unacknowledged().start;
         self.round_trip().await?;
         let deadline = Instant::now() + begun.elapsed().max(MIN_DELAY);

@@ -1,4 +1,3 @@
-# I07: binding three: the source was acknowledged 55, but these messages are nowhere; 0 were dropped because of a policy
 bindings:
 - {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":10000,"max_in_flight":1000,"name":"three","on_expired":"dead_letter","on_full":"backpressure","own_session":false,"qos":null,"route":"route"}
 disk_budget: 1835008

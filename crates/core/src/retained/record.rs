@@ -1,0 +1,259 @@
+//! What the bridge records about the retained message of one topic at one session (decision 88).
+
+use std::num::NonZeroU64;
+
+use crate::{BindingKey, QueueId, Timestamp, Topic};
+
+/// The sequence numbers of one millisecond.
+const NUMBERS_PER_MILLISECOND: u64 = 1024;
+
+/// Names a topic at a session. Both parts are digests, so all keys have the same size.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
+pub struct RetainedKey {
+    /// The digest of the id of the session.
+    pub session: u32,
+    /// The digest of the topic at the broker of this session.
+    pub topic: u64,
+}
+
+/// The digest of a payload.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct PayloadDigest(NonZeroU64);
+
+/// Orders the changes of all records. It rises with each change, and it is never behind the wall
+/// clock, so the changes of different replicas have an order too.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+pub struct RecordSequence(pub u64);
+
+/// The record of one retained topic at one session.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct RetainedRecord {
+    /// The number of its latest change.
+    pub sequence: RecordSequence,
+    /// When the bridge received the newest retained message that this broker has accepted. It is
+    /// zero if that is not known.
+    pub received: Timestamp,
+    /// What a two-way route knows about the topic.
+    pub two_way: TwoWayState,
+}
+
+/// Which retained message a broker has on a topic of a two-way route, and who has published it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct TwoWayState {
+    /// The latest payload that the broker has sent or accepted.
+    pub payload: Option<PayloadDigest>,
+    /// Who has published `payload`.
+    pub origin: RetainedOrigin,
+    /// A digest of the receivers that have `payload`. Zero stands for all receivers.
+    pub receivers: u32,
+    /// The latest payload that the bridge has offered here, until the broker accepts it.
+    pub pending: Option<PayloadDigest>,
+    /// What has become of `pending`.
+    pub offer: OfferState,
+    /// Counts the offers and the messages of clients, so that an answer or a settlement can be matched with
+    /// the latest one. It wraps.
+    pub number: u8,
+    /// With `ordered_by`: a client at this broker has written the topic too.
+    pub is_contested: bool,
+}
+
+/// Who has published a retained message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum RetainedOrigin {
+    /// A client of the broker. The bindings do not have the message yet.
+    #[default]
+    Client,
+    /// A client of the broker. The bindings have stored or delivered the message.
+    Forwarded,
+    /// The bridge.
+    Bridge,
+}
+
+/// What has become of the latest retained message that the bridge has offered to a broker.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum OfferState {
+    /// The broker has answered it, or has sent a retained message since.
+    #[default]
+    Closed,
+    /// It has no answer yet.
+    Open,
+    /// It has no answer yet, and neither has an earlier one with another payload.
+    SeveralOpen,
+}
+
+// === impl RetainedKey ===
+
+impl RetainedKey {
+    /// The key of `topic` at the session with this id.
+    pub fn new(session_id: &str, topic: &Topic) -> Self {
+        Self::in_session(Self::session_digest(session_id), topic)
+    }
+
+    /// The key of `topic` at the session with this [digest](Self::session_digest).
+    pub fn in_session(session: u32, topic: &Topic) -> Self {
+        let topic = digest_of(topic.as_str().as_bytes());
+        Self { session, topic }
+    }
+
+    /// The key of `topic` at the destination of a queue.
+    pub fn of_queue(queue: &BindingKey, topic: &Topic) -> Self {
+        match QueueId::session_of(queue) {
+            Some(session) => Self::new(session, topic),
+            None => Self::new(&queue.to_string(), topic),
+        }
+    }
+
+    /// The value of [`Self::session`] for the session with this id. It is never zero.
+    pub fn session_digest(session_id: &str) -> u32 {
+        short_digest_of(session_id.as_bytes())
+    }
+}
+
+/// A digest that is the same in every process and every version.
+pub fn digest_of(bytes: &[u8]) -> u64 {
+    let digest = blake3::hash(bytes);
+    u64::from_le_bytes(digest.as_bytes().first_chunk().copied().unwrap_or_default())
+}
+
+/// Like [`digest_of`], for the few names of a configuration. It is never zero.
+pub fn short_digest_of(bytes: &[u8]) -> u32 {
+    u32::try_from(digest_of(bytes) >> 32).unwrap_or(1).max(1)
+}
+
+// === impl PayloadDigest ===
+
+impl PayloadDigest {
+    /// The digest of `payload`.
+    pub fn of(payload: &[u8]) -> Self {
+        Self::from_number(digest_of(payload)).unwrap_or(Self(NonZeroU64::MIN))
+    }
+
+    /// The number to store.
+    pub const fn number(self) -> u64 {
+        self.0.get()
+    }
+
+    /// The digest that was stored as `number`; `None` for zero.
+    pub fn from_number(number: u64) -> Option<Self> {
+        NonZeroU64::new(number).map(Self)
+    }
+}
+
+// === impl RecordSequence ===
+
+impl RecordSequence {
+    /// The first number of the time `at`.
+    pub const fn at(at: Timestamp) -> Self {
+        Self(at.as_millis().saturating_mul(NUMBERS_PER_MILLISECOND))
+    }
+
+    /// The change with this number was made at this time, or earlier.
+    pub const fn time(self) -> Timestamp {
+        Timestamp::from_millis(self.0 / NUMBERS_PER_MILLISECOND)
+    }
+
+    pub(super) fn next(self, now: Timestamp) -> Self {
+        Self(self.0.saturating_add(1)).max(Self::at(now))
+    }
+}
+
+// === impl RetainedRecord ===
+
+impl RetainedRecord {
+    /// Combines two records of one topic: the later time, and the later state. A time after `now` is from
+    /// a wrong clock, and does not count against another one.
+    #[must_use]
+    pub fn merged(self, other: Self, now: Timestamp) -> Self {
+        let is_outdated = self.received < other.received || self.received > now;
+        let later = std::cmp::max_by_key(other, self, |record| record.sequence);
+        Self {
+            received: if is_outdated { other } else { self }.received,
+            ..later
+        }
+    }
+}
+
+// === impl TwoWayState ===
+
+impl TwoWayState {
+    /// The stored form: `payload` and `pending` with 8 bytes each, `receivers` with 4, and then one byte
+    /// for each of `origin`, `offer`, `number` and `is_contested`. Numbers are little-endian.
+    pub fn to_bytes(self) -> [u8; 24] {
+        let number = |digest: Option<PayloadDigest>| digest.map_or(0, PayloadDigest::number);
+        let small = [
+            self.origin as u8,
+            self.offer as u8,
+            self.number,
+            self.is_contested.into(),
+        ];
+        let mut bytes = [0; 24];
+        bytes[..8].copy_from_slice(&number(self.payload).to_le_bytes());
+        bytes[8..16].copy_from_slice(&number(self.pending).to_le_bytes());
+        bytes[16..20].copy_from_slice(&self.receivers.to_le_bytes());
+        bytes[20..].copy_from_slice(&small);
+        bytes
+    }
+
+    /// The state that was stored as `bytes`; `None` if they are no such state.
+    pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        let (payload, bytes) = bytes.split_first_chunk()?;
+        let (pending, bytes) = bytes.split_first_chunk()?;
+        let (receivers, bytes) = bytes.split_first_chunk()?;
+        let [origin, offer, number, is_contested] = bytes.try_into().ok()?;
+        let origins = [
+            RetainedOrigin::Client,
+            RetainedOrigin::Forwarded,
+            RetainedOrigin::Bridge,
+        ];
+        let offers = [
+            OfferState::Closed,
+            OfferState::Open,
+            OfferState::SeveralOpen,
+        ];
+        Some(Self {
+            payload: PayloadDigest::from_number(u64::from_le_bytes(*payload)),
+            origin: *origins.get(usize::from(origin))?,
+            receivers: u32::from_le_bytes(*receivers),
+            pending: PayloadDigest::from_number(u64::from_le_bytes(*pending)),
+            offer: *offers.get(usize::from(offer))?,
+            number,
+            is_contested: is_contested != 0,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_state_is_read_as_it_was_stored() {
+        let state = TwoWayState {
+            payload: Some(PayloadDigest::of(b"on")),
+            origin: RetainedOrigin::Bridge,
+            receivers: 7,
+            pending: Some(PayloadDigest::of(b"")),
+            offer: OfferState::SeveralOpen,
+            number: 200,
+            is_contested: true,
+        };
+        for state in [state, TwoWayState::default()] {
+            assert_eq!(TwoWayState::from_bytes(&state.to_bytes()), Some(state));
+        }
+        assert_eq!(TwoWayState::from_bytes(&[9; 24]), None);
+    }
+
+    #[test]
+    fn the_queues_of_one_session_have_the_same_key() {
+        let topic = Topic::parse("a").unwrap();
+        let queue = QueueId {
+            binding: "route/out".parse().unwrap(),
+            session: crate::Name::parse("cloud").unwrap(),
+            bridge: crate::Name::parse("bridge").unwrap(),
+        };
+        let key = RetainedKey::of_queue(&queue.key(), &topic);
+        assert_eq!(key, RetainedKey::new("cloud", &topic));
+        // The digests are stored, so they must never change. This is BLAKE3 of "a".
+        assert_eq!(key.topic.to_le_bytes()[..4], [0x17, 0x76, 0x2f, 0xdd]);
+    }
+}

@@ -1,0 +1,232 @@
+//! Sends the retained messages again that a destination may have lost in a crash, because it saves them only
+//! at intervals (decision 88).
+//!
+//! Such a broker returns with its sessions, so nothing shows the loss. After each connection that was cut
+//! off, the bridge therefore fetches the present messages of the topics that it wrote in the last interval.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{
+    Clock, Name, RecordSequence, RetainedError, RetainedKey, RetainedRecords, Timestamp,
+};
+use tokio::time::{sleep, timeout};
+use tracing::{info, warn};
+
+use super::{GRANT_POLL_INTERVAL, Restorer, fetch, is_two_way};
+
+/// In place of topics, two records say when the routes have started, and when they have stopped with
+/// nothing to send again.
+const STARTED: u64 = 0;
+const STOPPED: u64 = 1;
+
+/// Repairs the retained messages that one source has for one destination.
+#[derive(Debug)]
+pub(crate) struct SaveIntervalRepair {
+    records: Arc<RetainedRecords>,
+    /// The session digest of the destination.
+    destination: u32,
+    /// The session digest of [`STARTED`] and [`STOPPED`].
+    pair: u32,
+}
+
+/// Decides when to send again, and from which time on. Durations are times of the monotonic clock.
+#[derive(Debug, Default)]
+struct RepairSchedule {
+    interval: Duration,
+    /// The latest value of [`Sink::cut_off_at`](bridge_core::Sink::cut_off_at).
+    cut_off_at: Option<Duration>,
+    /// The writes since this time of the wall clock may be lost.
+    since: Option<Timestamp>,
+    not_before: Duration,
+}
+
+/// Records an orderly stop when it is dropped.
+struct StopRecorder<'a> {
+    repair: &'a SaveIntervalRepair,
+    restorer: &'a Restorer,
+    schedule: RepairSchedule,
+    /// The sequence number of [`STARTED`], if this run has recorded it.
+    started: Option<RecordSequence>,
+}
+
+// === impl SaveIntervalRepair ===
+
+impl SaveIntervalRepair {
+    pub(crate) fn new(records: Arc<RetainedRecords>, source: &Name, destination: &Name) -> Self {
+        Self {
+            records,
+            destination: RetainedKey::session_digest(destination.as_str()),
+            pair: RetainedKey::session_digest(&format!("{source} {destination}")),
+        }
+    }
+
+    /// Runs for as long as the destination is used. Returns at once if it has no save interval.
+    pub(crate) async fn keep_repairing(&self, restorer: &Restorer) {
+        let (sink, clock) = (&*restorer.sink, &*restorer.clock);
+        let Some(interval) = sink.save_interval() else {
+            return;
+        };
+        let schedule = RepairSchedule {
+            interval,
+            cut_off_at: sink.cut_off_at(),
+            ..RepairSchedule::default()
+        };
+        self.records.loaded().await;
+        let mut run = StopRecorder {
+            repair: self,
+            restorer,
+            schedule,
+            started: None,
+        };
+        loop {
+            let (link, now, schedule) = (sink.link(), clock.monotonic(), &mut run.schedule);
+            // In a pair, another replica may have been active since this one was.
+            if link.is_up() && (run.started.is_none() || run.started != self.sequence(STARTED)) {
+                if self.start(clock) {
+                    // A crash may have lost the latest records too, so all topics are sent.
+                    schedule.since = Some(Timestamp::default());
+                }
+                run.started = self.sequence(STARTED);
+            }
+            schedule.observe(sink.cut_off_at(), now, clock.wall());
+            match schedule.due(now).filter(|_| link.is_up()) {
+                Some((since, Duration::ZERO)) => match self.repair(restorer, since).await {
+                    Some(has_fetched) => schedule.done(has_fetched, clock.monotonic()),
+                    None => sleep(GRANT_POLL_INTERVAL).await,
+                },
+                // Both a change of the link and the end of the wait lead to the next check.
+                Some((_, wait)) => drop(timeout(wait, sink.changed(link)).await),
+                None => drop(sink.changed(link).await),
+            }
+        }
+    }
+
+    /// Records a start. Returns whether the run before has ended without an orderly stop.
+    fn start(&self, clock: &dyn Clock) -> bool {
+        let forgotten = Some(self.records.usage().forgotten).filter(|it| it.0 > 0);
+        let has_crashed = self.sequence(STARTED).or(forgotten) > self.sequence(STOPPED);
+        self.note(STARTED, clock);
+        self.records.when_saved(|| {});
+        has_crashed
+    }
+
+    fn sequence(&self, event: u64) -> Option<RecordSequence> {
+        self.records.get(self.key(event)).map(|it| it.sequence)
+    }
+
+    const fn key(&self, event: u64) -> RetainedKey {
+        RetainedKey {
+            session: self.pair,
+            topic: event,
+        }
+    }
+
+    fn note(&self, event: u64, clock: &dyn Clock) {
+        (self.records).note(self.key(event), Timestamp::default(), clock.wall());
+    }
+
+    /// Sends the topics again that were written since `since`. Returns whether that needed a fetch; `None`
+    /// if it has to be tried again.
+    async fn repair(&self, restorer: &Restorer, since: Timestamp) -> Option<bool> {
+        let first = RecordSequence::at(since);
+        let is_written = self
+            .records
+            .any(self.destination, |it| it.sequence >= first);
+        let is_needed = is_written || self.records.usage().forgotten >= first;
+        // On a two-way route, the message of the source could replace a newer one.
+        let leads_back = restorer.way_back(&restorer.topology.current()).is_some();
+        let request = restorer.request(|route| is_needed && !(leads_back && is_two_way(route)));
+        let Some((source, mut request, has_steps)) = request else {
+            return Some(false);
+        };
+        request.written_since = Some(since);
+        let (from, to) = (&restorer.source, &restorer.destination);
+        match fetch(&*source, request, has_steps).await {
+            Ok(0) | Err(RetainedError::Unsupported | RetainedError::Shared) => {}
+            Ok(_) => info!(
+                event = "retained_repaired",
+                source = %from,
+                destination = %to,
+                "the destination may have crashed before it saved its retained messages; the bridge \
+                 has fetched the topics that it wrote within `save_interval`, and sends them again"
+            ),
+            Err(
+                error @ (RetainedError::Incomplete { .. } | RetainedError::Unrecognised { .. }),
+            ) => warn!(
+                event = "retained_not_restored",
+                source = %from,
+                destination = %to,
+                %error,
+                "the destination may have old retained messages; remove the cause, and run \
+                 `mqtt-bridge resync ROUTE`"
+            ),
+            Err(
+                RetainedError::Disconnected | RetainedError::Interrupted | RetainedError::Refused,
+            ) => return None,
+        }
+        Some(true)
+    }
+}
+
+// === impl RepairSchedule ===
+
+impl RepairSchedule {
+    fn observe(&mut self, cut_off_at: Option<Duration>, now: Duration, wall: Timestamp) {
+        let is_new = std::mem::replace(&mut self.cut_off_at, cut_off_at) != cut_off_at;
+        if let Some(at) = cut_off_at.filter(|_| is_new) {
+            let ago = now.saturating_sub(at) + self.interval;
+            let ago = u64::try_from(ago.as_millis()).unwrap_or(u64::MAX);
+            let since = Timestamp::from_millis(wall.as_millis().saturating_sub(ago));
+            self.since = Some(self.since.map_or(since, |earlier| earlier.min(since)));
+        }
+    }
+
+    /// From which time on the writes have to be sent again, and how long that has to wait.
+    fn due(&self, now: Duration) -> Option<(Timestamp, Duration)> {
+        Some((self.since?, self.not_before.saturating_sub(now)))
+    }
+
+    fn done(&mut self, has_fetched: bool, now: Duration) {
+        self.since = None;
+        if has_fetched {
+            self.not_before = now + self.interval;
+        }
+    }
+}
+
+impl Drop for StopRecorder<'_> {
+    fn drop(&mut self) {
+        let is_seen = self.schedule.cut_off_at == self.restorer.sink.cut_off_at();
+        let is_latest = self.started.is_some() && self.started == self.repair.sequence(STARTED);
+        if is_seen && is_latest && self.schedule.since.is_none() {
+            self.repair.note(STOPPED, &*self.restorer.clock);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn several_cuts_within_one_interval_cost_one_more_fetch_that_covers_them_all() {
+        let (at, wall) = (Duration::from_secs, |it: u64| {
+            Timestamp::from_millis(it * 1_000)
+        });
+        let mut schedule = RepairSchedule {
+            interval: at(60),
+            ..RepairSchedule::default()
+        };
+        schedule.observe(None, at(90), wall(1_090));
+        assert_eq!(schedule.due(at(90)), None);
+        // The broker was last heard at 100 s, and the bridge notices the cut 30 s later.
+        schedule.observe(Some(at(100)), at(130), wall(1_130));
+        assert_eq!(schedule.due(at(130)), Some((wall(1_040), at(0))));
+        schedule.done(true, at(130));
+        for cut in [140, 150, 150] {
+            schedule.observe(Some(at(cut)), at(cut), wall(1_000 + cut));
+        }
+        assert_eq!(schedule.due(at(150)), Some((wall(1_080), at(40))));
+    }
+}

@@ -1,0 +1,151 @@
+//! How the [record](TwoWayState) of a two-way topic changes, and what it says about a replay (decision 88).
+//!
+//! The bridge records a payload before it publishes it. So the record names each message of the bridge that
+//! the broker can have, whenever the process ends.
+//!
+//! With `ordered_by`, a topic is **contested** once a retained message of it was forwarded from this broker
+//! to the other one. That message may have replaced a newer one there. So on such a topic, the bridge's own
+//! messages have to go back too, and `pending` only says which echo comes last.
+
+use bridge_core::{OfferState, PayloadDigest, RetainedKey, RetainedOrigin, TwoWayState};
+
+/// A retained message on a topic of a two-way route.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct TwoWayValue {
+    pub(super) key: RetainedKey,
+    pub(super) payload: PayloadDigest,
+    /// A digest of the sessions that write this topic through the bridge.
+    pub(super) partners: u32,
+    /// A digest of the bindings that get the messages of this topic.
+    pub(super) audience: u32,
+    /// Whether this broker decides the order.
+    pub(super) is_ordered: bool,
+}
+
+/// What a record says about a stored retained message of the broker.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Provenance {
+    /// The bridge has published it, and it is the latest one that the bridge has offered.
+    Own,
+    /// The bridge has offered a newer one since. Even a restore leaves it out.
+    Outdated,
+    /// A client has published it, and the bindings have it.
+    Forwarded,
+    /// The bindings may need it.
+    Unknown,
+}
+
+impl TwoWayValue {
+    /// The bridge is about to publish this message. Returns the number for [`Self::answered`].
+    pub(super) fn offered(self, state: &mut TwoWayState) -> u8 {
+        let is_repeat = self.provenance(*state) == Provenance::Own
+            && (state.pending.is_none() || state.offer != OfferState::Closed);
+        if !(is_repeat || state.is_contested) {
+            state.offer = match state.offer {
+                OfferState::Closed => OfferState::Open,
+                OfferState::Open | OfferState::SeveralOpen => OfferState::SeveralOpen,
+            };
+            state.pending = Some(self.payload);
+            state.number = state.number.wrapping_add(1);
+        }
+        state.number
+    }
+
+    /// The broker has answered the offer with this `number`. A refused payload stays pending, because it
+    /// shows that the message of the broker is outdated.
+    pub(super) fn answered(self, state: &mut TwoWayState, number: u8, is_accepted: bool) {
+        let is_latest = state.number == number && state.pending == Some(self.payload);
+        if state.is_contested {
+            // No echo follows a refusal.
+            state
+                .pending
+                .take_if(|it| *it == self.payload && !is_accepted);
+            return;
+        }
+        if is_latest {
+            state.offer = OfferState::Closed;
+            state.pending.take_if(|_| is_accepted);
+        }
+        if is_accepted {
+            self.set_own(state);
+        }
+    }
+
+    /// The broker has sent this message, and it goes to the bindings. `contests` says that it goes to the
+    /// other broker of an ordered route. Returns the number for [`Self::settled`].
+    pub(super) fn arrived(self, state: &mut TwoWayState, contests: bool) -> u8 {
+        let (is_known, is_pending) = (self.is(state.payload), self.is(state.pending));
+        if state.is_contested {
+            state.pending.take_if(|_| is_pending);
+        } else if contests || !(is_known || is_pending) {
+            (state.pending, state.offer) = (None, OfferState::Closed);
+        }
+        state.is_contested |= contests;
+        if is_pending && !state.is_contested {
+            self.set_own(state);
+        } else if !is_known || (state.is_contested && state.origin == RetainedOrigin::Bridge) {
+            (state.payload, state.origin) = (Some(self.payload), RetainedOrigin::Client);
+            state.number = state.number.wrapping_add(1);
+        }
+        state.number
+    }
+
+    /// All bindings have stored or delivered this message. A later one with the same payload may still be lost.
+    pub(super) fn settled(self, state: &mut TwoWayState, number: u8) {
+        if !self.is(state.payload) || state.number != number {
+            return;
+        }
+        if state.origin == RetainedOrigin::Bridge {
+            state.receivers = self.partners;
+        } else {
+            (state.origin, state.receivers) = (RetainedOrigin::Forwarded, self.audience);
+        }
+    }
+
+    /// What `state` says about this message, if it is a replay.
+    pub(super) fn provenance(self, state: TwoWayState) -> Provenance {
+        let is_known = self.is(state.payload);
+        let is_own = is_known && state.origin == RetainedOrigin::Bridge;
+        if !state.is_contested {
+            if self.is(state.pending) {
+                return Provenance::Own;
+            }
+            let is_replaced = match state.offer {
+                OfferState::Closed => is_own && state.pending.is_some(),
+                OfferState::Open => is_known,
+                // The record has only the latest of these payloads.
+                OfferState::SeveralOpen => true,
+            };
+            if is_replaced {
+                return Provenance::Outdated;
+            }
+            // A new partner needs all retained messages, whoever has published them.
+            if is_own && [0, self.partners].contains(&state.receivers) {
+                return Provenance::Own;
+            }
+        }
+        let is_forwarded =
+            (state.origin, state.receivers) == (RetainedOrigin::Forwarded, self.audience);
+        if is_known && is_forwarded {
+            Provenance::Forwarded
+        } else {
+            Provenance::Unknown
+        }
+    }
+
+    /// Whether the other broker needs this echo of a contested topic. It does not if a newer echo follows,
+    /// or if the last forwarded message had the same payload.
+    pub(super) fn is_needed_echo(self, state: TwoWayState) -> bool {
+        state.pending.is_none_or(|latest| latest == self.payload)
+            && self.provenance(state) != Provenance::Forwarded
+    }
+
+    fn is(self, payload: Option<PayloadDigest>) -> bool {
+        payload == Some(self.payload)
+    }
+
+    const fn set_own(self, state: &mut TwoWayState) {
+        state.payload = Some(self.payload);
+        (state.origin, state.receivers) = (RetainedOrigin::Bridge, self.partners);
+    }
+}

@@ -1,0 +1,127 @@
+//! Takes over the retained messages of two-way routes that version 0.2.0 or `record-values` has saved.
+
+use std::path::Path;
+use std::time::Duration;
+use std::{fs, io};
+
+use bridge_core::{
+    PayloadDigest, RetainedKey, RetainedOrigin, RetainedRecord, StateStore, TwoWayState,
+};
+use tokio::task::spawn_blocking;
+use tokio::time::timeout;
+use tracing::warn;
+
+use super::echoes::SessionRecords;
+
+/// The file has this text, an unused number, the digests of a topic and a payload for each retained
+/// message, and a CRC-32C. The digests have 8 bytes.
+const MAGIC: &[u8] = b"bridge-values-1\0";
+/// A JSON list with the digests of the contested topics. All sessions share it, so it stays.
+const CONTESTED: &str = "contested-topics";
+const STORE_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Adds the messages in the file `sessions/ID.values` to the records, and removes the file when they are saved.
+/// The file does not say who has published them, so they all count as the bridge's own.
+pub(crate) async fn take_values(records: &SessionRecords, path: &Path) {
+    let file = path.to_owned();
+    let bytes = spawn_blocking(|| fs::read(file)).await;
+    let damaged = || io::Error::new(io::ErrorKind::InvalidData, "the file is damaged");
+    let values = bytes.map_err(io::Error::other).flatten();
+    match values.and_then(|bytes| decode(&bytes).ok_or_else(damaged)) {
+        Ok(values) => {
+            for (topic, payload) in values {
+                add(records, topic, |state| {
+                    (state.payload, state.origin) = (Some(payload), RetainedOrigin::Bridge);
+                });
+            }
+            let (all, file) = (records.all.clone(), path.to_owned());
+            let imported = all.latest();
+            records.all.when_saved(move || {
+                // If the file stays, the next start reads it again.
+                if all.is_saved_through(imported) {
+                    let _ = fs::remove_file(file);
+                }
+            });
+        }
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+        Err(error) => warn!(
+            event = "retained_records_lost",
+            file = %path.display(),
+            %error,
+            "cannot read which retained messages have crossed before this start: on a route in \
+             both directions, an old message may replace one that was published meanwhile"
+        ),
+    }
+}
+
+/// Adds the contested topics to the records. If the store fails, the next start tries again.
+pub(crate) async fn take_contested(records: &SessionRecords, store: &dyn StateStore) {
+    let Ok(Ok(Some(text))) = timeout(STORE_TIMEOUT, store.load(CONTESTED)).await else {
+        return;
+    };
+    for topic in serde_json::from_str::<Vec<u64>>(&text).unwrap_or_default() {
+        let session = records.session;
+        records.update(RetainedKey { session, topic }, |state| {
+            state.is_contested = true;
+        });
+    }
+}
+
+/// Changes the state of a topic, unless this version has recorded it already.
+fn add(records: &SessionRecords, topic: u64, change: impl FnOnce(&mut TwoWayState)) {
+    let session = records.session;
+    records.update(RetainedKey { session, topic }, |state| {
+        if *state == TwoWayState::default() {
+            change(state);
+        }
+    });
+}
+
+/// The file with the messages that the session has forwarded.
+pub(crate) fn encode(records: &SessionRecords) -> Vec<u8> {
+    let mut bytes = [MAGIC, &[0; 8]].concat();
+    let is_forwarded = |it: &RetainedRecord| it.two_way.origin == RetainedOrigin::Forwarded;
+    for key in records.all.find(records.session, is_forwarded) {
+        if let Some(payload) = records.all.get(key).and_then(|it| it.two_way.payload) {
+            bytes.extend(
+                [key.topic, payload.number()]
+                    .into_iter()
+                    .flat_map(u64::to_le_bytes),
+            );
+        }
+    }
+    bytes.extend(crc32c::crc32c(&bytes).to_le_bytes());
+    bytes
+}
+
+fn decode(bytes: &[u8]) -> Option<Vec<(u64, PayloadDigest)>> {
+    let (content, checksum) = bytes.split_last_chunk()?;
+    (crc32c::crc32c(content) == u32::from_le_bytes(*checksum)).then_some(())?;
+    let (numbers, _) = content.strip_prefix(MAGIC)?.as_chunks();
+    let (pairs, _) = numbers.get(1..)?.as_chunks();
+    let value = |&[topic, payload]: &[[u8; 8]; 2]| {
+        let payload = PayloadDigest::from_number(u64::from_le_bytes(payload))?;
+        Some((u64::from_le_bytes(topic), payload))
+    };
+    Some(pairs.iter().filter_map(value).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn i25_a_file_that_is_cut_or_changed_is_none_and_no_panic() {
+        let mut bytes = MAGIC.to_vec();
+        bytes.extend([7_u64, 1, 2].into_iter().flat_map(u64::to_le_bytes));
+        bytes.extend(crc32c::crc32c(&bytes).to_le_bytes());
+        let payload = PayloadDigest::from_number(2).unwrap();
+        assert_eq!(decode(&bytes).unwrap(), [(1, payload)]);
+        for at in 0..bytes.len() {
+            assert_eq!(decode(&bytes[..at]), None, "cut at {at}");
+            let mut changed = bytes.clone();
+            changed[at] ^= 1;
+            assert_eq!(decode(&changed), None, "changed at {at}");
+        }
+    }
+}

@@ -1,0 +1,116 @@
+//! Follows the replays that a live subscription brings on two-way topics.
+//!
+//! These replays look like live messages. But each SUBSCRIBE brings at most one for each topic, and it has
+//! the message that the broker had at that time. So only that many messages are compared with the record, as
+//! it was at that time. The window is open from a SUBSCRIBE until its replays have passed.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+
+use bridge_core::{BindingKey, FilterTrie, PayloadDigest, Topic, TopicFilter, TwoWayState};
+
+use super::rules::{Provenance, TwoWayValue};
+
+/// For how many topics the earlier record is kept. For further ones, the present record counts.
+const MAX_EARLIER: usize = 50_000;
+
+/// Which of the known retained messages the bindings get from a SUBSCRIBE.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct ReplayRule {
+    /// Whether the messages are left out that the bindings have got before.
+    pub(crate) skips_forwarded: bool,
+    /// The bindings that get the bridge's own messages, in a restore or a resync.
+    pub(crate) own_receivers: Option<Arc<[BindingKey]>>,
+}
+
+/// The replays that may still come.
+#[derive(Debug, Default)]
+pub(super) struct ReplayWindow {
+    /// One rule for each requested filter, the oldest first.
+    requests: Vec<ReplayRule>,
+    /// The indexes of the requests.
+    filters: FilterTrie<usize>,
+    /// The latest message of each topic that has taken the place of a replay.
+    arrived: HashMap<u64, ArrivedReplay>,
+    /// The record of a topic before a change, with the number of requests at that time.
+    earlier: BTreeMap<(u64, usize), TwoWayState>,
+}
+
+/// The replay that a message may be.
+#[derive(Debug, Clone)]
+pub(super) struct ExpectedReplay {
+    request: usize,
+    pub(super) rule: ReplayRule,
+    /// The record at the time of the request, if the bridge has changed it since.
+    pub(super) earlier: Option<TwoWayState>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct ArrivedReplay {
+    request: usize,
+    payload: PayloadDigest,
+}
+
+impl ReplayWindow {
+    /// A SUBSCRIBE for `filter` is being sent.
+    pub(super) fn expect(&mut self, filter: &TopicFilter, rule: ReplayRule) {
+        self.filters.insert(filter, self.requests.len());
+        self.requests.push(rule);
+    }
+
+    /// The bridge is about to change the record of `topic`, because it publishes.
+    pub(super) fn keep_earlier(&mut self, topic: u64, state: TwoWayState) {
+        if !self.requests.is_empty() && self.earlier.len() < MAX_EARLIER {
+            let key = (topic, self.requests.len());
+            self.earlier.entry(key).or_insert(state);
+        }
+    }
+
+    /// The replay that `value` may be, if one has not come yet. That is the oldest one whose record explains
+    /// `value`, because a SUBSCRIBE may bring none. A repeated message may be the last replay again.
+    pub(super) fn next(
+        &self,
+        topic: &Topic,
+        value: TwoWayValue,
+        present: TwoWayState,
+        is_repeated: bool,
+    ) -> Option<ExpectedReplay> {
+        let first = self.arrived.get(&value.key.topic).map_or(0, |last| {
+            last.request + usize::from(!(is_repeated && last.payload == value.payload))
+        });
+        let mut open = self.filters.matching(topic);
+        open.retain(|request| *request >= first);
+        let earlier = |request: usize| {
+            let later = (value.key.topic, request + 1)..=(value.key.topic, usize::MAX);
+            self.earlier.range(later).next().map(|(_, state)| *state)
+        };
+        let explains = |request: &&usize| {
+            value.provenance(earlier(**request).unwrap_or(present)) != Provenance::Unknown
+        };
+        let request = *open.iter().find(explains).or(open.first())?;
+        // This may be the only replay for all of these requests, so each of them gets what it asks for.
+        let rules = open.iter().filter_map(|it| self.requests.get(*it));
+        let rule = ReplayRule {
+            skips_forwarded: rules.clone().all(|it| it.skips_forwarded),
+            own_receivers: rules.rev().find_map(|it| it.own_receivers.clone()),
+        };
+        Some(ExpectedReplay {
+            request,
+            rule,
+            earlier: earlier(request),
+        })
+    }
+
+    /// `value` has come in the place of this replay.
+    pub(super) fn arrived(&mut self, replay: &ExpectedReplay, value: TwoWayValue) {
+        let (request, payload) = (replay.request, value.payload);
+        (self.arrived).insert(value.key.topic, ArrivedReplay { request, payload });
+    }
+
+    /// A client has written `topic`. So its earlier records explain no later message.
+    pub(super) fn forget_earlier(&mut self, topic: u64) {
+        while let Some((&key, _)) = self.earlier.range((topic, 0)..=(topic, usize::MAX)).next() {
+            self.earlier.remove(&key);
+        }
+    }
+}
