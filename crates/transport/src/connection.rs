@@ -30,7 +30,7 @@ use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use bridge_core::{Answer, Confirmation, ConnectionLimits, ReasonCode, Unanswered};
+use bridge_core::{Answer, ConnectionLimits, ReasonCode, Unanswered};
 use bridge_mqtt::{
     AckTicket, Bottleneck, Client, ClientEvent, ConnAck, Connect, ConnectionParams, Decoder,
     KeepAliveStatus, OutputBuffer, Protocol, ProtocolViolation, Publish,
@@ -142,7 +142,7 @@ pub(crate) struct MqttConnection<R: MessageHandler> {
     /// When the first and the last QoS 0 message was written.
     written_off: Option<(Instant, Instant)>,
     /// One element for each written QoS 0 message that the broker has not confirmed, in their order.
-    confirmations: VecDeque<Option<Confirmation>>,
+    confirmations: VecDeque<Option<shared_client::UnconfirmedMessage>>,
     /// The counts of TCP at the latest check of the deadlines, and how many bytes were read by then.
     tcp_counts: Option<(TcpCounts, u64)>,
     /// See [`Client::bottleneck`].
@@ -432,7 +432,7 @@ impl<R: MessageHandler> MqttConnection<R> {
         let unconfirmed = usize::try_from(self.line.unconfirmed_qos0()).unwrap_or(usize::MAX);
         let confirmed = self.confirmations.len().saturating_sub(unconfirmed);
         let confirmed = self.confirmations.drain(..confirmed).flatten();
-        confirmed.for_each(Confirmation::confirm);
+        confirmed.for_each(shared_client::UnconfirmedMessage::confirm);
     }
 
     fn on_write_error(&mut self, error: io::Error) {

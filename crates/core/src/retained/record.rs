@@ -79,6 +79,8 @@ pub enum OfferState {
     Open,
     /// It has no answer yet, and neither has an earlier one with another payload.
     SeveralOpen,
+    /// The broker has accepted it, but may still send a replay of the payload before.
+    Accepted,
 }
 
 // === impl RetainedKey ===
@@ -209,6 +211,7 @@ impl TwoWayState {
             OfferState::Closed,
             OfferState::Open,
             OfferState::SeveralOpen,
+            OfferState::Accepted,
         ];
         Some(Self {
             payload: PayloadDigest::from_number(u64::from_le_bytes(*payload)),

@@ -134,6 +134,9 @@ impl RetainedFile {
         stores: bool,
     ) {
         let records = &shared.retained;
+        if closing {
+            self.grows_from = now;
+        }
         let is_due = records.is_awaited()
             || (stores && !self.has_failed && records.has_unsaved_two_way())
             || self.due_at.is_some_and(|at| closing || at <= now);
@@ -145,7 +148,7 @@ impl RetainedFile {
         let syncs = is_due || closing || needs_zeros;
         let result = self.write(shared, now, syncs);
         self.due_at = match &result {
-            Ok(()) if syncs => None,
+            Ok(()) if syncs => self.is_incomplete.then_some(now + SYNC_DELAY),
             Ok(()) => self.due_at.or(Some(now + SYNC_DELAY)),
             Err(_) => Some(now + SYNC_DELAY),
         };

@@ -47,16 +47,19 @@ pub(crate) struct SharedClient {
 pub(crate) enum ResponseSlot {
     /// For a message that the session forwards, with its place in the window. The record of a
     /// two-way topic learns the answer to a retained message.
-    Message(
-        Reply,
-        OwnedSemaphorePermit,
-        Option<(Arc<Mutex<TwoWayTopics>>, Box<RetainedOffer>)>,
-    ),
+    Message(Reply, OwnedSemaphorePermit, Option<RecordedOffer>),
     /// For a status message, with its place in the window.
     Own(oneshot::Sender<Answer>, OwnedSemaphorePermit),
     /// For a SUBSCRIBE or UNSUBSCRIBE.
     Request(oneshot::Sender<SubscribeResponse>),
 }
+
+/// A retained message of a two-way topic, and the topics that wait for its answer.
+type RecordedOffer = (Arc<Mutex<TwoWayTopics>>, Box<RetainedOffer>);
+
+/// A message of QoS 0 that was written, and that the broker may not have read yet.
+#[derive(Debug)]
+pub(super) struct UnconfirmedMessage(Confirmation, Option<RecordedOffer>);
 
 /// The answer to a SUBSCRIBE or UNSUBSCRIBE.
 #[derive(Debug)]
@@ -332,32 +335,34 @@ impl SharedClient {
 }
 
 impl ResponseSlot {
-    /// Answers a message of QoS 0 that was written completely. Returns its confirmation, unless it is a
-    /// status message.
-    pub(super) fn written(self, counters: &Counters) -> Option<Confirmation> {
-        Some(self.release(&Answer::WRITTEN, counters)?.written())
+    /// Answers a message of QoS 0 that was written completely. Returns `None` for a status message.
+    pub(super) fn written(self, counters: &Counters) -> Option<UnconfirmedMessage> {
+        let (reply, offer) = self.release(&Answer::WRITTEN, counters)?;
+        Some(UnconfirmedMessage(reply.written(), offer))
     }
 
     /// Passes the answer on, and frees the place in the window.
     pub(crate) fn complete(self, answer: Answer, counters: &Counters) {
-        if let Some(reply) = self.release(&answer, counters) {
+        if let Some((reply, offer)) = self.release(&answer, counters) {
+            if let (Some((topics, offer)), Answer::Answered { code, .. }) = (offer, &answer) {
+                topics.lock().answered(*offer, !code.is_refusal());
+            }
             reply.send(Ok(answer));
         }
     }
 
-    /// Frees the place in the window. Returns the reply of a forwarded message, which still needs the
-    /// answer.
-    fn release(self, answer: &Answer, counters: &Counters) -> Option<Reply> {
+    /// Frees the place in the window. Returns the reply and the offer of a forwarded message, which still
+    /// need the answer.
+    fn release(
+        self,
+        answer: &Answer,
+        counters: &Counters,
+    ) -> Option<(Reply, Option<RecordedOffer>)> {
         match self {
-            Self::Message(reply, place, retained) => {
+            Self::Message(reply, place, offer) => {
                 counters.told(answer);
-                // A message of QoS 0 may never arrive, so its offer stays open.
-                let retained = retained.filter(|_| *answer != Answer::WRITTEN);
-                if let (Some((topics, offer)), Answer::Answered { code, .. }) = (retained, answer) {
-                    topics.lock().answered(*offer, !code.is_refusal());
-                }
                 drop(place);
-                Some(reply)
+                Some((reply, offer))
             }
             Self::Own(waiting, place) => {
                 drop(place);
@@ -367,6 +372,16 @@ impl ResponseSlot {
             }
             Self::Request(_) => None,
         }
+    }
+}
+
+impl UnconfirmedMessage {
+    /// The broker has read the message. Without this call, its offer stays open, because it may never arrive.
+    pub(super) fn confirm(self) {
+        if let Some((topics, offer)) = self.1 {
+            topics.lock().answered(*offer, true);
+        }
+        self.0.confirm();
     }
 }
 

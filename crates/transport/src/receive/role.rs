@@ -238,8 +238,9 @@ impl SessionRole for &ReaderRole {
     /// A full inbox delays the next connection, unless that connection is needed to publish.
     async fn ready(&self) {
         self.subscriptions.until_wanted(|it| !it.disconnects).await;
-        self.known_filters.load().await;
+        // This may wait for the store, so it comes first: the filters can then be read too.
         self.load_records().await;
+        self.known_filters.load().await;
         (self.subscriptions).handle(SubscriberEvent::ReplaysInherited(
             self.known_filters.replaying(),
         ));

@@ -106,6 +106,8 @@ struct SubscriberConnection {
     must_load: bool,
     /// A refused UNSUBSCRIBE has been logged.
     logged_refusal: bool,
+    /// An attempt to subscribe has ended on this connection.
+    has_subscribed: bool,
 }
 
 /// The work on one version of the wanted subscriptions.
@@ -260,6 +262,8 @@ pub(super) enum Action {
         broker: String,
         filters: FilterAudiences,
         to_subscribe: Vec<TopicFilter>,
+        /// The broker already has the subscriptions, so a wait for the store loses no message.
+        may_wait: bool,
     },
     /// Sends a SUBSCRIBE while nothing is published.
     Subscribe {
@@ -648,9 +652,10 @@ impl SubscriberMachine {
     /// The action that records the filters, if the broker keeps them.
     fn save(&mut self, waiting: Waiting, to_subscribe: Vec<TopicFilter>) -> Option<NextAction> {
         let filters = self.connection.ledger.record(self.replays.is_some());
-        let broker = self.connection.broker.as_ref()?.endpoint.clone();
+        let broker = self.connection.broker.as_ref()?;
         let action = Action::Save {
-            broker,
+            broker: broker.endpoint.clone(),
+            may_wait: broker.connack.session_present || self.connection.has_subscribed,
             filters,
             to_subscribe,
         };
@@ -682,6 +687,7 @@ impl SubscriberConnection {
             was_slow: false,
             must_load: false,
             logged_refusal: false,
+            has_subscribed: false,
         }
     }
 }

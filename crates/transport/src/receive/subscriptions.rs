@@ -288,9 +288,14 @@ impl SubscriberShell {
                 broker,
                 filters,
                 to_subscribe: mut unrecorded,
+                may_wait,
             } => {
                 record.save(&broker, filters).await;
+                if may_wait {
+                    record.until_replays_are_recorded(&broker).await;
+                }
                 unrecorded.retain(|filter| !record.permits(&broker, filter.as_str()));
+                unrecorded.extend(record.unrecorded_ends(&broker));
                 SubscriberEvent::Saved { unrecorded }
             }
             Action::Subscribe {
@@ -370,6 +375,8 @@ impl SubscriberShell {
             while !backlog.caught_up().await {
                 sleep(REPLAYS_END_AFTER).await;
             }
+            // The broker sends an unacknowledged replay again, also to the next process.
+            backlog.acknowledged().await;
         };
         tokio::select! {
             biased;

@@ -16,7 +16,7 @@ use bridge_core::{
 };
 
 use super::marks::EchoMarks;
-use super::rules::{Provenance, TwoWayValue};
+use super::rules::{Provenance, TwoWayValue, forget_replaced};
 use super::window::{ReplayRule, ReplayWindow};
 use crate::DesiredSubscriptions;
 
@@ -159,6 +159,10 @@ impl TwoWayTopics {
     /// All expected replays have come.
     pub(crate) fn end_replays(&mut self) {
         self.window = ReplayWindow::default();
+        let SessionRecords { all, session, .. } = &self.records;
+        for key in all.find(*session, |it| it.two_way.offer == OfferState::Accepted) {
+            self.records.update(key, forget_replaced);
+        }
     }
 
     /// The SUBSCRIBE of a fetch is being sent.
@@ -173,6 +177,7 @@ impl TwoWayTopics {
         let is_contested = self.is_contested(value);
         let number = self.change(value, |state| {
             if state.is_contested != is_contested {
+                forget_replaced(state);
                 (state.pending, state.offer) = (None, OfferState::Closed);
             }
             state.is_contested = is_contested;
@@ -196,7 +201,13 @@ impl TwoWayTopics {
     /// Records the answer to a message.
     pub(crate) fn answered(&mut self, offer: RetainedOffer, is_accepted: bool) {
         let RetainedOffer { value, number } = offer;
-        self.change(value, |state| value.answered(state, number, is_accepted));
+        let has_replays = self.window.is_open();
+        self.change(value, |state| {
+            value.answered(state, number, is_accepted);
+            if !has_replays {
+                forget_replaced(state);
+            }
+        });
     }
 
     /// Removes the mark of a message from the broker, records it, and decides who gets it.
@@ -271,10 +282,14 @@ impl TwoWayTopics {
     /// A fetched message is certainly a replay, so it can be outdated even if the record does not name its payload.
     fn provenance_of_fetched(&self, value: TwoWayValue) -> Provenance {
         let record = self.records.all.get(value.key).unwrap_or_default();
-        let state = record.two_way;
+        let mut state = record.two_way;
+        if record.sequence <= self.fetch_sent {
+            forget_replaced(&mut state);
+        }
         let is_replaced = match state.offer {
             // The message of an earlier process may never be published again.
             OfferState::Open | OfferState::SeveralOpen => record.sequence > self.started,
+            OfferState::Accepted => true,
             OfferState::Closed => {
                 state.origin == RetainedOrigin::Bridge
                     && state.payload != Some(value.payload)

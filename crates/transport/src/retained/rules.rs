@@ -35,14 +35,22 @@ pub(super) enum Provenance {
     Unknown,
 }
 
+/// No replay of the payload before an accepted one can come any more.
+pub(super) fn forget_replaced(state: &mut TwoWayState) {
+    if state.offer == OfferState::Accepted {
+        (state.payload, state.offer) = (state.pending.take(), OfferState::Closed);
+    }
+}
+
 impl TwoWayValue {
     /// The bridge is about to publish this message. Returns the number for [`Self::answered`].
     pub(super) fn offered(self, state: &mut TwoWayState) -> u8 {
+        forget_replaced(state);
         let is_repeat = self.provenance(*state) == Provenance::Own
             && (state.pending.is_none() || state.offer != OfferState::Closed);
         if !(is_repeat || state.is_contested) {
             state.offer = match state.offer {
-                OfferState::Closed => OfferState::Open,
+                OfferState::Closed | OfferState::Accepted => OfferState::Open,
                 OfferState::Open | OfferState::SeveralOpen => OfferState::SeveralOpen,
             };
             state.pending = Some(self.payload);
@@ -54,12 +62,18 @@ impl TwoWayValue {
     /// The broker has answered the offer with this `number`. A refused payload stays pending, because it
     /// shows that the message of the broker is outdated.
     pub(super) fn answered(self, state: &mut TwoWayState, number: u8, is_accepted: bool) {
+        forget_replaced(state);
         let is_latest = state.number == number && state.pending == Some(self.payload);
         if state.is_contested {
             // No echo follows a refusal.
             state
                 .pending
                 .take_if(|it| *it == self.payload && !is_accepted);
+            return;
+        }
+        if is_latest && is_accepted && state.origin == RetainedOrigin::Bridge {
+            // The next process may get a replay of the payload before, so the record keeps it for now.
+            (state.offer, state.receivers) = (OfferState::Accepted, self.partners);
             return;
         }
         if is_latest {
@@ -74,6 +88,7 @@ impl TwoWayValue {
     /// The broker has sent this message, and it goes to the bindings. `contests` says that it goes to the
     /// other broker of an ordered route. Returns the number for [`Self::settled`].
     pub(super) fn arrived(self, state: &mut TwoWayState, contests: bool) -> u8 {
+        forget_replaced(state);
         let (is_known, is_pending) = (self.is(state.payload), self.is(state.pending));
         if state.is_contested {
             state.pending.take_if(|_| is_pending);
@@ -112,7 +127,7 @@ impl TwoWayValue {
             }
             let is_replaced = match state.offer {
                 OfferState::Closed => is_own && state.pending.is_some(),
-                OfferState::Open => is_known,
+                OfferState::Open | OfferState::Accepted => is_known,
                 // The record has only the latest of these payloads.
                 OfferState::SeveralOpen => true,
             };

@@ -58,9 +58,14 @@ impl ReplayWindow {
         self.requests.push(rule);
     }
 
+    /// Whether a replay may come, or may come again after a crash.
+    pub(super) fn is_open(&self) -> bool {
+        !self.requests.is_empty()
+    }
+
     /// The bridge is about to change the record of `topic`, because it publishes.
     pub(super) fn keep_earlier(&mut self, topic: u64, state: TwoWayState) {
-        if !self.requests.is_empty() && self.earlier.len() < MAX_EARLIER {
+        if self.is_open() && self.earlier.len() < MAX_EARLIER {
             let key = (topic, self.requests.len());
             self.earlier.entry(key).or_insert(state);
         }
@@ -88,6 +93,7 @@ impl ReplayWindow {
             value.provenance(earlier(**request).unwrap_or(present)) != Provenance::Unknown
         };
         let request = *open.iter().find(explains).or(open.first())?;
+        open.retain(|later| *later >= request);
         // This may be the only replay for all of these requests, so each of them gets what it asks for.
         let rules = open.iter().filter_map(|it| self.requests.get(*it));
         let rule = ReplayRule {

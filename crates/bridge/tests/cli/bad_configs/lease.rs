@@ -167,3 +167,18 @@ fn names_that_kubernetes_does_not_accept_are_refused() {
         ])
     );
 }
+
+#[test]
+fn a_two_way_route_in_a_pair_without_a_shared_queue_gets_a_warning() {
+    let one_way = lease(FILE).replace(
+        "id: plant-7\n  cloud",
+        "id: plant-7\n    session_mode: exclusive\n  cloud",
+    );
+    let two_way = one_way.replace("    from:", "    direction: both\n    from:");
+    for (text, is_warned) in [(one_way, false), (two_way, true)] {
+        let (said, satisfied) = check(text.as_bytes());
+        assert!(satisfied, "{said}");
+        let has_warning = said.contains("do not share their records of retained messages");
+        assert_eq!(has_warning, is_warned, "{said}");
+    }
+}

@@ -135,10 +135,16 @@ impl SaveIntervalRepair {
             .any(self.destination, |it| it.sequence >= first);
         let is_needed = is_written || self.records.usage().forgotten >= first;
         // On a two-way route, the message of the source could replace a newer one.
-        let leads_back = restorer.way_back(&restorer.topology.current()).is_some();
+        let topology = restorer.topology.current();
+        let leads_back = restorer.way_back(&topology).is_some();
         let request = restorer.request(|route| is_needed && !(leads_back && is_two_way(route)));
         let Some((source, mut request, has_steps)) = request else {
-            return Some(false);
+            // Retired routes still need the repair when they are used again.
+            let mut bindings = topology.in_order();
+            let is_retired = bindings.any(|(route, spec, _)| {
+                restorer.connects(route, spec) && (route.retired || spec.retired)
+            });
+            return (!(is_needed && is_retired)).then_some(false);
         };
         request.written_since = Some(since);
         let (from, to) = (&restorer.source, &restorer.destination);

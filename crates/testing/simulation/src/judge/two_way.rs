@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use super::{Finding, Times, faults_at};
 use crate::bridge::Bridge;
 use crate::broker::{Arrival, Record, RetainedChange, SAVE_INTERVAL, number_of};
-use crate::plan::{CLOUD, DESTINATIONS, Plan, SOURCE, Trouble, TwoWayEdit, TwoWaySetup};
+use crate::plan::{CLOUD, DESTINATIONS, Fault, Plan, SOURCE, Trouble, TwoWayEdit, TwoWaySetup};
 use crate::surroundings::Surroundings;
 
 /// The bridge has subscribed, and has recorded the need for a restore, this long after it has connected.
@@ -192,11 +192,19 @@ impl TwoWayJudge<'_> {
             .collect();
         let missed = self.excuse_for_missed_deletion(written..at);
         let is_ordered = self.plan.two_way.is_some_and(|it| it.is_ordered);
+        // The broker of the writer may have lost that message itself.
+        let is_lost = self.plan.faults.iter().any(|it| {
+            it.trouble == Trouble::OlderSave(self.writer.host)
+                && (written..at.min(written + SAVE_INTERVAL)).contains(&(self.begun + it.at))
+        });
         missed
             .filter(|_| (may_restore || is_ordered) && truth.is_none())
+            .or(is_lost.then_some(Exception::RetainedOlderSave))
             .or(self.excuse_for_older_save(&self.other, at))
-            .or((may_restore && self.was_fetched_before(written, &sent))
-                .then_some(Exception::RetainedDuringRestore))
+            .or((may_restore
+                && (self.was_fetched_before(written, &sent)
+                    || self.was_restoring(number, written)))
+            .then_some(Exception::RetainedDuringRestore))
     }
 
     /// The excuse if a broker has lost a change of the topic before `until`, by a return to its last save.
@@ -275,6 +283,21 @@ impl TwoWayJudge<'_> {
         })
     }
 
+    /// Whether a restore of `number` may have waited in the queue when the writer published at `written`. The
+    /// bridge had sent it before, and the broker has refused it, or the process has ended soon after.
+    fn was_restoring(&self, number: Option<u64>, written: Instant) -> bool {
+        let mut earlier = self.writer.arrivals_of(number);
+        let is_cut_off = |at: Instant| {
+            let mut ends = self
+                .plan
+                .faults
+                .iter()
+                .filter(|it| it.trouble.ends_the_process());
+            ends.any(|it| (at..at + STORE_DELAY).contains(&(self.begun + it.at)))
+        };
+        earlier.any(|it| it.at <= written && (it.refusal.is_some() || is_cut_off(it.at)))
+    }
+
     /// The excuse if the bridge has replaced the writer's message `number` with an older one that was
     /// already on its way. It does not forward a message that it is about to replace.
     fn excuse_for_replacing(&self, number: u64) -> Option<Exception> {
@@ -337,6 +360,13 @@ impl TwoWayJudge<'_> {
         );
         // That route gets no messages that the bridge has restored.
         let excuse = self.excuse_for_older_save(&self.writer, Instant::now());
+        // After an orderly end of its connection, the bridge has no reason for a repair.
+        let is_unseen = |fault: &&Fault| {
+            let mut faults = self.faults_at(self.begun + fault.at, Duration::ZERO);
+            fault.trouble == Trouble::OlderSave(third.host) && faults.any(|it| *it == Trouble::Stop)
+        };
+        let unseen = self.plan.faults.iter().find(is_unseen);
+        let excuse = excuse.or(unseen.and(self.excuse_for_older_save(third, Instant::now())));
         (is_missing && self.writer.emptied().count() == 0)
             .then(|| Finding::new("I08", seen).unless(excuse))
     }

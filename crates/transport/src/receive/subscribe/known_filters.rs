@@ -34,6 +34,8 @@ const OTHER_STORE_TIMEOUT: Duration = Duration::from_secs(1);
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// The beginning of the key of the note that a stop leaves.
 const AT_STOP: &str = "at stop";
+/// The end of the audience of a subscription that has No Local at the broker.
+pub(super) const NO_LOCAL: &str = "\nno_local";
 /// The end of the audience of a two-way filter that may still get replays which look like live messages.
 pub(super) const REPLAYING: &str = "\nreplaying";
 
@@ -181,6 +183,39 @@ impl KnownFilters {
         cache.unsaved.insert(broker.to_owned());
         cache.is_awaited = true;
         false
+    }
+
+    /// The subscriptions with No Local that have to end, but that a shared store still has as wanted.
+    /// [`Self::retry`] completes when they may end.
+    ///
+    /// Another replica would take such a subscription for an existing one. If it wants the filter, it would
+    /// not expect the replays, and would return the bridge's own retained messages.
+    pub(in crate::receive) fn unrecorded_ends(&self, broker: &str) -> Vec<TopicFilter> {
+        let (present, mut cache) = (self.at(broker), self.cache());
+        let stored = cache.stored.get(broker).filter(|_| self.state.is_shared);
+        let ends = stored.into_iter().flatten().filter(|(filter, audience)| {
+            audience.contains(NO_LOCAL) && present.get(*filter).is_some_and(String::is_empty)
+        });
+        let ends: Vec<_> = ends.filter_map(|(it, _)| it.parse().ok()).collect();
+        cache.is_awaited |= !ends.is_empty();
+        ends
+    }
+
+    /// Completes when a shared store has each [`REPLAYING`] mark. Without it, the next process would take a
+    /// replay that is still unacknowledged for a live message.
+    pub(in crate::receive) async fn until_replays_are_recorded(&self, broker: &str) {
+        let is_missing = || {
+            let (present, cache) = (self.at(broker), self.cache());
+            let stored = |filter| cache.stored.get(broker)?.get(filter);
+            present.iter().any(|(filter, audience)| {
+                audience.ends_with(REPLAYING)
+                    && stored(filter).is_some_and(|it| !it.ends_with(REPLAYING))
+            })
+        };
+        while self.state.is_shared && is_missing() {
+            sleep(RETRY_INTERVAL).await;
+            self.save_all(FiltersByBroker::new()).await;
+        }
     }
 
     /// Adds unsaved filters to the record while no connection runs [`Self::retry`]. Never completes.

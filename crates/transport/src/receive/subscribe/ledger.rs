@@ -8,12 +8,10 @@ use bridge_core::{Subscription, TopicFilter};
 use bridge_mqtt::Protocol;
 use bridge_transport_kit::SkippedBy;
 
-use super::known_filters::{FilterAudiences, REPLAYING};
+use super::known_filters::{FilterAudiences, NO_LOCAL, REPLAYING};
 use crate::receive::values::replays::Receivers;
 use crate::{DesiredSubscriptions, SessionConfig};
 
-/// The end of the saved audience of a subscription that has No Local at the broker.
-const NO_LOCAL: &str = "\nno_local";
 /// The saved audience of a filter whose retained messages have not been requested yet.
 const UNSERVED: &str = "unserved";
 /// The saved audience of a filter that only fetches retained messages.
@@ -156,8 +154,8 @@ impl FilterLedger {
         (self.stale, self.outdated) = (stale.into_iter().collect(), still);
     }
 
-    /// The wanted subscriptions that the reader may make now. If some have to wait because they are
-    /// `unrecorded`, the old ones stay.
+    /// The wanted subscriptions that the reader may make now. If some cannot begin or end because they
+    /// are `unrecorded`, the old ones stay.
     pub(in crate::receive) fn permitted(
         &mut self,
         unrecorded: &[TopicFilter],

@@ -696,6 +696,7 @@ impl SubscriberMachine {
     // === the end of an attempt ===
 
     fn report(&mut self) {
+        self.connection.has_subscribed = true;
         self.has_stale = !self.connection.ledger.stale().is_empty();
         self.publish_status();
         let round = &mut self.connection.round;

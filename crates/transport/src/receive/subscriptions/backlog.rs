@@ -67,6 +67,16 @@ impl BacklogProbe<'_> {
         }
     }
 
+    /// Completes when the broker has read the acknowledgements of all messages that have arrived so far.
+    pub(in crate::receive) async fn acknowledged(self) {
+        let line = &self.acks.line;
+        let end = line.unacknowledged().end;
+        while line.unacknowledged().start < end {
+            sleep(MIN_DELAY).await;
+        }
+        line.ping_round_trip().await;
+    }
+
     /// Completes when the broker has answered the subscriptions and ended the old ones, and the messages
     /// that it had at that time have settled. A lost connection only delays this.
     pub(in crate::receive) async fn settled(self) {

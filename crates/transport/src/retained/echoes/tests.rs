@@ -363,3 +363,32 @@ fn i08_both_brokers_of_an_ordered_route_end_equal_in_any_interleaving() {
         assert_eq!(plant.payload, hub.payload, "seed {seed}");
     }
 }
+
+#[test]
+fn the_next_process_knows_the_replay_of_a_message_that_was_replaced_while_replays_were_due() {
+    let mut topics = session();
+    topics.publish("on", Some(true));
+    topics.subscribe(SKIP_KNOWN);
+    topics.publish("off", Some(true));
+    let mut next = topics.restarted(&two_way("a/#", "plant"));
+    next.subscribe(SKIP_KNOWN);
+    assert_eq!(next.takes_live(["on"]), [false]);
+
+    // When the replays are over, the old payload can only come from a client.
+    topics.end_replays();
+    assert!(!topics.takes_fetched("off", SKIP_KNOWN));
+    topics.begin_fetch();
+    assert!(topics.takes_fetched("on", SKIP_KNOWN));
+}
+
+#[test]
+fn a_restore_does_not_get_the_replay_of_a_message_that_was_published_after_its_request() {
+    let mut topics = session();
+    topics.subscribe(ReplayRule {
+        skips_forwarded: false,
+        own_receivers: Some(binding("back")),
+    });
+    topics.publish("on", Some(true));
+    topics.subscribe(SKIP_KNOWN);
+    assert_eq!(topics.takes_live(["on"]), [false]);
+}
