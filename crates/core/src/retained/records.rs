@@ -266,7 +266,13 @@ impl RetainedRecords {
 
     /// The store has read its records.
     pub fn mark_loaded(&self) {
-        self.0.lock().after_load = None;
+        let mut table = self.0.lock();
+        if table.after_load.take().is_some() {
+            // Keys that come in their order leave each node of a tree half empty. This fills the nodes.
+            for topics in table.sessions.values_mut() {
+                *topics = std::mem::take(topics).into_iter().collect();
+            }
+        }
     }
 
     /// Whether [`Self::request_reserve`] was called.

@@ -89,7 +89,7 @@ async fn a_packet_id_that_a_killed_process_has_left_swallows_no_message() {
 
 #[tokio::test]
 #[ignore = "long suite: it needs RabbitMQ and measures a time"]
-async fn a_broker_that_hangs_on_a_pubrel_still_gets_qos_2_messages_after_a_restart() {
+async fn rabbitmq_that_hangs_on_a_pubrel_still_gets_qos_2_messages_after_a_restart() {
     let broker = Rabbitmq::start().await;
     let settings = SessionConfig {
         protocol: Protocol::V311,

@@ -266,7 +266,9 @@ async fn each_change_takes_effect_while_the_bridge_runs_or_is_said_to_need_a_res
         fs::write(&new, &changed).unwrap();
         let (code, plan) = said("plan --json --config", &[&old, &new]).await;
         assert!([0, 4, 5].contains(&code), "{then:?}: {plan}");
-        let plan: Value = serde_json::from_str(&plan).unwrap();
+        // Warnings may follow the plan.
+        let mut values = serde_json::Deserializer::from_str(&plan).into_iter();
+        let plan: Value = values.next().unwrap().unwrap();
         let needs_restart = plan["restart"] != serde_json::json!([]);
         let is_refused = plan["refusals"] != serde_json::json!([]);
         let expected = (is_refused, needs_restart && !is_refused);

@@ -205,8 +205,10 @@ impl Fetch {
 
     /// The fetch that checks the live messages that differ from the fetched ones, if there are any.
     pub(in crate::receive) fn repetition(&self, granted: &[Subscription]) -> Option<Self> {
-        let mut to_verify = self.live.clone();
-        to_verify.retain(|topic, live| self.fetched.get(topic).is_some_and(|it| it != live));
+        let live = self.live.iter().map(|(topic, live)| (*topic, *live));
+        let differing =
+            live.filter(|(topic, live)| self.fetched.get(topic).is_some_and(|it| it != live));
+        let to_verify: HashMap<_, _> = differing.collect();
         let found = self
             .found
             .iter()
