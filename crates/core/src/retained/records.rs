@@ -268,10 +268,14 @@ impl RetainedRecords {
     pub fn mark_loaded(&self) {
         let mut table = self.0.lock();
         if table.after_load.take().is_some() {
-            // Keys that come in their order leave each node of a tree half empty. This fills the nodes.
-            for topics in table.sessions.values_mut() {
-                *topics = std::mem::take(topics).into_iter().collect();
-            }
+            // Single insertions leave the nodes of a tree a third or half empty. This fills them. All old
+            // nodes are freed first, so that the allocator can return their pages.
+            let sessions = std::mem::take(&mut table.sessions).into_iter();
+            let lists: Vec<_> = sessions.map(|(id, it)| (id, Vec::from_iter(it))).collect();
+            let trees = lists
+                .into_iter()
+                .map(|(id, it)| (id, BTreeMap::from_iter(it)));
+            table.sessions = trees.collect();
         }
     }
 

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-use bridge_core::{BindingKey, FilterTrie, PayloadDigest, Topic, TopicFilter, TwoWayState};
+use bridge_core::{BindingKey, FilterTrie, Topic, TopicFilter, TwoWayState};
 
 use super::rules::{Provenance, TwoWayValue};
 
@@ -47,8 +47,9 @@ pub(super) struct ExpectedReplay {
 
 #[derive(Debug, Clone, Copy)]
 struct ArrivedReplay {
-    request: usize,
-    payload: PayloadDigest,
+    request: u32,
+    /// See [`short_payload`].
+    payload: u32,
 }
 
 impl ReplayWindow {
@@ -81,7 +82,8 @@ impl ReplayWindow {
         is_repeated: bool,
     ) -> Option<ExpectedReplay> {
         let first = self.arrived.get(&value.key.topic).map_or(0, |last| {
-            last.request + usize::from(!(is_repeated && last.payload == value.payload))
+            let is_same = is_repeated && last.payload == short_payload(value);
+            last.request as usize + usize::from(!is_same)
         });
         let mut open = self.filters.matching(topic);
         open.retain(|request| *request >= first);
@@ -109,7 +111,8 @@ impl ReplayWindow {
 
     /// `value` has come in the place of this replay.
     pub(super) fn arrived(&mut self, replay: &ExpectedReplay, value: TwoWayValue) {
-        let (request, payload) = (replay.request, value.payload);
+        let request = u32::try_from(replay.request).unwrap_or(u32::MAX);
+        let payload = short_payload(value);
         (self.arrived).insert(value.key.topic, ArrivedReplay { request, payload });
     }
 
@@ -119,4 +122,9 @@ impl ReplayWindow {
             self.earlier.remove(&key);
         }
     }
+}
+
+/// Half of the digest of the payload, to save memory.
+const fn short_payload(value: TwoWayValue) -> u32 {
+    (value.payload.number() >> 32) as u32
 }
