@@ -555,7 +555,7 @@ impl SubscriberMachine {
                 },
             ) => self.unsubscribed(purpose, &codes, reason_string.as_deref()),
             (Waiting::SubAck(_) | Waiting::Done, SubscriberEvent::Failed(why)) => {
-                self.fail("SUBSCRIBE", why)
+                self.fail("SUBSCRIBE", why);
             }
             (Waiting::UnsubAck(_), SubscriberEvent::Failed(why)) => self.fail("UNSUBSCRIBE", why),
             (Waiting::Idle(_), SubscriberEvent::BacklogSettled) => self.check_fetch(),

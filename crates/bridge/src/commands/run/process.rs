@@ -17,6 +17,7 @@ const REPEATED_SIGNAL: Duration = Duration::from_millis(500);
 /// Runs the service until SIGTERM or SIGINT, and then stops it in order. A second signal stops it
 /// at once.
 pub(crate) fn run(config: Config, mut environment: Environment) -> anyhow::Result<()> {
+    crate::allocator::fit_to(config.memory);
     let threads = |name, count| {
         tokio::runtime::Builder::new_multi_thread()
             .worker_threads(count)

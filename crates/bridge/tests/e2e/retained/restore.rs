@@ -163,6 +163,28 @@ async fn a_restored_value_of_a_two_way_route_neither_returns_nor_replaces_a_newe
 }
 
 #[tokio::test]
+async fn a_confirmed_message_of_qos_0_does_not_hide_a_newer_one_on_a_two_way_route() {
+    let (plant, mut cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+    let mut line = Proxy::start(cloud.port()).await;
+    let sessions = [
+        mqtt("plant", &plant.url(), PROTOCOLS[0]),
+        mqtt("cloud", &line.url(), PROTOCOLS[0]),
+    ];
+    let route = ALL.replace("from:", "direction: both, from:");
+    let bridge = start_bridge(&sessions, &[&route]).await;
+    let old = RawPublish::new("v/0", "old").qos(0).retained();
+    publish(plant.port(), [old]).await;
+    bridge.delivers("all", 1).await;
+
+    line.refuse().await;
+    cloud.restart().await;
+    retain(cloud.port(), "v", 1, "new").await;
+    line.accept().await;
+    until_same_values(cloud.port(), plant.port()).await;
+    assert_eq!(values(plant.port()).await["v/0"], "new");
+}
+
+#[tokio::test]
 #[ignore = "long suite: it depends on the broker being faster than the bridge"]
 async fn all_values_of_a_stock_source_cross_with_mqtt_5_and_3_1_1_warns_of_its_queue() {
     const VALUES: usize = 12_500;
