@@ -174,7 +174,9 @@ fn a_two_way_route_in_a_pair_without_a_shared_queue_gets_a_warning() {
         "id: plant-7\n  cloud",
         "id: plant-7\n    session_mode: exclusive\n  cloud",
     );
-    let two_way = one_way.replace("    from:", "    direction: both\n    from:");
+    let two_way = one_way
+        .replace("    from:", "    direction: both\n    from:")
+        .replace("topic: \"plants/7/{topic}\"", "add_prefix: plants/7/");
     for (text, is_warned) in [(one_way, false), (two_way, true)] {
         let (said, satisfied) = check(text.as_bytes());
         assert!(satisfied, "{said}");

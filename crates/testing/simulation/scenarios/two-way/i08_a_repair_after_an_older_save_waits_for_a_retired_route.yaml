@@ -29,6 +29,6 @@ messages:
 - "6.23s t/east/c retain; 6.873s t/source/b retain; 7.564s t/east/c retain; 7.585s t/east/a retain; 8.139s t/source/a retain; 8.354s t/source/b; 8.6s t/source/c retain; 9.045s t/source/c"
 - "9.782s t/east/b retain; 10.054s t/east/a retain; 10.066s t/east/a retain; 10.282s t/source/b retain; 10.636s t/source/a retain; 10.863s t/east/a retain; 11.564s t/east/a; 11.919s t/east/a"
 - "12.297s t/east/c retain; 12.552s t/source/b retain; 12.899s t/source/a retain|; 13.271s t/source/b; 13.314s t/east/b retain; 13.715s t/source/a retain; 13.87s t/source/b retain; 13.878s t/east/b"
-- "14.016s t/source/a retain; 14.416s t/source/c; 14.427s t/source/b; 14.527s t/source/b retain; 16.088s t/east/c retain|; 16.232s t/source/b retain|; 18.299s t/source/b; 18.835s t/east/c"
-- "19.47s t/source/c; 19.536s t/east/a retain; 20.272s t/source/c retain|; 20.36s t/source/c; 20.599s t/east/b retain; 20.719s t/east/a; 20.727s t/source/b retain; 20.771s t/source/a"
+- "14.016s t/source/a retain; 14.416s t/source/c; 14.427s t/source/b; 14.527s t/source/b retain; 18.299s t/source/b; 18.835s t/east/c"
+- "19.47s t/source/c; 19.536s t/east/a retain; 20.36s t/source/c; 20.599s t/east/b retain; 20.719s t/east/a; 20.727s t/source/b retain; 20.771s t/source/a"
 - "20.86s t/source/b; 21.736s t/source/c retain; 22.064s t/source/b retain; 22.864s t/east/a"
