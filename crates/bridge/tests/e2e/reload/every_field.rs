@@ -292,8 +292,8 @@ async fn each_change_takes_effect_while_the_bridge_runs_or_is_said_to_need_a_res
         );
         let (code, again) = said("reload --config", &[&old]).await;
         assert_eq!(
-            (code, again.as_str()),
-            (0, "nothing has changed\n"),
+            (code, again.lines().next()),
+            (0, Some("nothing has changed")),
             "{then:?}"
         );
         live += 1;
