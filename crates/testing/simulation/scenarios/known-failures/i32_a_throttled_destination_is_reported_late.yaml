@@ -1,0 +1,25 @@
+# I32: binding one: nothing has moved for 6 s after 7.992s, and no condition says why
+bindings:
+- {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":50,"max_in_flight":1,"name":"one","on_expired":"dead_letter","on_full":"drop_newest","own_session":false,"qos":null,"route":"route"}
+- {"host":"east","max_dead_letters":10000,"max_deferred":3,"max_entries":10000,"max_in_flight":1000,"name":"two","on_expired":"dead_letter","on_full":"drop_newest","own_session":false,"qos":1,"route":"route"}
+ephemeral: false
+faults:
+- {"at":"0ns","lasts":"300s","trouble":{"Throttled":["east","1s"]}}
+has_steps: false
+links: {}
+longest_sync: "10ms"
+mode: "StoreAndForward"
+pair: false
+protocols:
+- "V311"
+- "V311"
+receive_maximum: 1
+seed: 755021458
+segment_bytes: 16384
+shared: true
+source_limit: 100000
+source_protocol: "V311"
+spare: true
+unfenced: false
+messages:
+- "0ns t/2 qos=2 padding=20|32 ; 0ns t/1 retain padding=20|33 ; 0ns t/3 qos=2 padding=20|34 ; 0ns t/2 padding=20|35 ; 0ns t/1 padding=20|36 ; 0ns t/4 padding=20|37 "
