@@ -189,6 +189,9 @@ impl BindingFacts<'_> {
         let linger = lingering.map_or(Duration::ZERO, |it| it.linger);
         let is_stuck = stalled >= STUCK_AFTER + linger;
         let is_overdue = stalled >= STUCK_AFTER + linger + self.transfer_time;
+        // A transfer explains no wait during which the destination answers other bindings.
+        let is_passed_over = self.session_silent_for < STUCK_AFTER
+            && (is_overdue || stalled >= STUCK_AFTER + linger + self.session_silent_for);
         let about = |kind, what: &str| {
             Symptom::new(kind, format!("destination {session} {what}")).of_session(session)
         };
@@ -246,7 +249,7 @@ impl BindingFacts<'_> {
                     .since(held.since)
                     .critical_if(is_stuck)
             },
-            _ if is_overdue && !is_explained && self.session_silent_for < STUCK_AFTER => {
+            _ if is_passed_over && !is_explained => {
                 blocked().because("it answers the messages of other bindings first")
             }
             _ if is_overdue && !is_explained => {

@@ -680,7 +680,8 @@ impl<C> Client<C> {
             dup,
             ..
         } = publish;
-        self.progress.received_a_message(now);
+        let bytes = publish.content.as_ref().map_or(0, Message::size);
+        self.progress.received_a_message(bytes, now);
         if qos == QoS::AtMostOnce {
             return ClientEvent::Message(publish, None);
         }
@@ -779,7 +780,7 @@ impl<C> Client<C> {
         if self.phase == ConnectionPhase::Up {
             if self.is_within_packet {
                 let since = self.keep_alive.last_received();
-                self.progress.keep_load(now.saturating_sub(since));
+                self.progress.received_for(now.saturating_sub(since));
             }
             (self.up_at, self.is_within_packet) = (now, true);
         }

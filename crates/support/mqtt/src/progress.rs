@@ -15,7 +15,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use crate::keep_alive::PingDeadline;
-use crate::window::{ByteWindow, WindowMark};
+use crate::window::{ByteWindow, WindowMark, time_on_slowest_line};
 
 /// After this much silence, a broker that is busy or owes an answer gets a PINGREQ.
 const PROBE_AFTER: Duration = Duration::from_secs(2);
@@ -34,6 +34,8 @@ const BUSY_LOAD: Duration = Duration::from_secs(5);
 const MAX_LOAD: Duration = Duration::from_secs(15);
 /// The narrowest healthy line carries this many bytes within [`Timeouts::write`].
 const BYTES_PER_TIMEOUT: u32 = 16 << 10;
+/// About the bytes that TCP, IP and TLS add to a message.
+const PACKET_OVERHEAD: u64 = 80;
 /// More bytes in buffers do not extend a deadline further.
 const MAX_BUFFERED: u32 = 256 << 10;
 /// A PINGREQ follows this many bytes of QoS 0 without another request.
@@ -79,6 +81,8 @@ pub(crate) struct ConnectionProgress {
     /// When the load will have drained.
     drained: Duration,
     busy_until: Duration,
+    /// How long the messages of the broker may have kept the line from carrying the next answer.
+    receive_time: Duration,
 }
 
 /// What a connection has carried up to some point.
@@ -144,6 +148,12 @@ impl ConnectionProgress {
         self.busy_until += time;
     }
 
+    /// One packet of the broker has needed the line for this time.
+    pub(crate) fn received_for(&mut self, time: Duration) {
+        self.keep_load(time);
+        self.receive_time += time;
+    }
+
     // === towards the broker ===
 
     /// Records a QoS 0 message. Returns whether a PINGREQ should follow.
@@ -179,6 +189,9 @@ impl ConnectionProgress {
     }
 
     fn push(&mut self, bytes: u64, end: u64, now: Duration) {
+        if self.in_transit.is_empty() {
+            self.receive_time = Duration::ZERO;
+        }
         self.sent.requests += 1;
         self.last_request = Some(now);
         self.window.sent(bytes, now);
@@ -257,11 +270,12 @@ impl ConnectionProgress {
         self.unfinished.take_if(|it| it.bytes <= bytes);
         self.measure_at = now + MEASURE_EVERY;
         self.window.confirmed(request.mark, now);
-        self.confirmed = request.counts;
+        (self.confirmed, self.receive_time) = (request.counts, Duration::ZERO);
         true
     }
 
-    pub(crate) fn received_a_message(&mut self, now: Duration) {
+    pub(crate) fn received_a_message(&mut self, bytes: u64, now: Duration) {
+        self.receive_time += time_on_slowest_line(bytes + PACKET_OVERHEAD);
         let load = (self.drained.saturating_sub(now) + LOAD_PER_MESSAGE).min(MAX_LOAD);
         self.drained = now + load;
         if load >= BUSY_LOAD {
@@ -330,7 +344,8 @@ impl ConnectionProgress {
     pub(crate) fn transfer_time(&self, last_received: Duration) -> Duration {
         self.in_transit.front().map_or(Duration::ZERO, |oldest| {
             let (since, bytes) = self.window.crossing(oldest.mark);
-            (self.window.time_for(bytes)).max(last_received.saturating_sub(since))
+            let receiving = last_received.saturating_sub(since).min(self.receive_time);
+            self.window.time_for(bytes).max(receiving)
         })
     }
 

@@ -290,6 +290,11 @@ impl ByteWindow {
     }
 }
 
+/// How long a line with the [lowest rate](MIN_RATE) needs for `bytes`.
+pub(crate) const fn time_on_slowest_line(bytes: u64) -> Duration {
+    Duration::from_micros(bytes.saturating_mul(1_000_000) / MIN_RATE)
+}
+
 fn min_size(horizon: Duration) -> u64 {
     scale(MIN_RATE, horizon, Duration::from_secs(1))
 }

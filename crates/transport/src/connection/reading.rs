@@ -99,7 +99,10 @@ impl<R: MessageHandler> MqttConnection<R> {
             let mut violation = None;
             let now = self.line.now();
             let mut client = self.line.lock();
-            client.bytes_received(now);
+            if !completed {
+                // Otherwise the client would take the end of the input for the start of a packet.
+                client.bytes_received(now);
+            }
             while self.events.len() < DECODE_BATCH {
                 let decoded = self.decoder.decode(&mut self.input);
                 completed |= matches!(decoded, Ok(Some(_)));

@@ -388,3 +388,18 @@ fn an_ignored_message_is_overdue_also_while_messages_arrive() {
         Some((KeepAliveStatus::Overdue, 2))
     );
 }
+
+#[test]
+fn i32_messages_of_the_broker_explain_a_missing_answer_only_while_they_need_the_line() {
+    let transfer_time = |bytes| {
+        let mut line = SlowLink::of_kbit(0);
+        line.publish(QoS::AtLeastOnce, 10);
+        for _ in 0..10 {
+            line.talk.now += Duration::from_secs(1);
+            let publish = codec::RawPublish::new("t", vec![0; bytes]).qos(0);
+            line.hears(&codec::RawPacket::Publish(publish));
+        }
+        line.talk.client.transfer_time().as_secs()
+    };
+    assert_eq!([10, 5_000].map(transfer_time), [0, 10]);
+}

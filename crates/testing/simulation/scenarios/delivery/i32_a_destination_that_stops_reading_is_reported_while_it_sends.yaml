@@ -1,4 +1,3 @@
-# I32: binding one: nothing has moved for 6 s after 161.996s, and no condition says why
 bindings:
 - {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":5,"max_in_flight":1000,"name":"one","on_expired":"dead_letter","on_full":"backpressure","own_session":true,"qos":null,"route":"route"}
 - {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":10000,"max_in_flight":1,"name":"two","on_expired":"dead_letter","on_full":"backpressure","own_session":false,"qos":null,"route":"route"}

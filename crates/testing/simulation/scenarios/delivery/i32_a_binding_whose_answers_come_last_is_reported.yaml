@@ -1,4 +1,3 @@
-# I32: binding one: nothing has moved for 6 s after 7.992s, and no condition says why
 bindings:
 - {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":50,"max_in_flight":1,"name":"one","on_expired":"dead_letter","on_full":"drop_newest","own_session":false,"qos":null,"route":"route"}
 - {"host":"east","max_dead_letters":10000,"max_deferred":3,"max_entries":10000,"max_in_flight":1000,"name":"two","on_expired":"dead_letter","on_full":"drop_newest","own_session":false,"qos":1,"route":"route"}
