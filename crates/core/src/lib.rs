@@ -67,7 +67,7 @@ pub use reason::{Reason, ReasonCode, Refusal};
 pub use receipt::{AckRun, Acknowledge, AcknowledgeMany, Receipt};
 pub use replicas::{PeerPage, PeerQueues, PeerReplica, Replicas};
 pub use retained::record::{
-    OfferState, PayloadDigest, RecordSequence, RetainedKey, RetainedOrigin, RetainedRecord,
+    OfferState, RecordSequence, RetainedDigest, RetainedKey, RetainedOrigin, RetainedRecord,
     TwoWayState, digest_of, short_digest_of,
 };
 pub use retained::records::{RetainedEntry, RetainedRecords, RetainedUsage, UnsavedRecords};

@@ -16,9 +16,9 @@ pub struct RetainedKey {
     pub topic: u64,
 }
 
-/// The digest of a payload.
+/// The digest of the payload of a retained message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct PayloadDigest(NonZeroU64);
+pub struct RetainedDigest(NonZeroU64);
 
 /// Orders the changes of all records. It rises with each change, and it is never behind the wall
 /// clock, so the changes of different replicas have an order too.
@@ -41,13 +41,13 @@ pub struct RetainedRecord {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct TwoWayState {
     /// The latest payload that the broker has sent or accepted.
-    pub payload: Option<PayloadDigest>,
+    pub payload: Option<RetainedDigest>,
     /// Who has published `payload`.
     pub origin: RetainedOrigin,
     /// A digest of the receivers that have `payload`. Zero stands for all receivers.
     pub receivers: u32,
     /// The latest payload that the bridge has offered here, until the broker accepts it.
-    pub pending: Option<PayloadDigest>,
+    pub pending: Option<RetainedDigest>,
     /// What has become of `pending`.
     pub offer: OfferState,
     /// Counts the offers and the messages of clients, so that an answer or a settlement can be matched with
@@ -122,9 +122,9 @@ pub fn short_digest_of(bytes: &[u8]) -> u32 {
     u32::try_from(digest_of(bytes) >> 32).unwrap_or(1).max(1)
 }
 
-// === impl PayloadDigest ===
+// === impl RetainedDigest ===
 
-impl PayloadDigest {
+impl RetainedDigest {
     /// The digest of `payload`.
     pub fn of(payload: &[u8]) -> Self {
         Self::from_number(digest_of(payload)).unwrap_or(Self(NonZeroU64::MIN))
@@ -181,7 +181,7 @@ impl TwoWayState {
     /// The stored form: `payload` and `pending` with 8 bytes each, `receivers` with 4, and then one byte
     /// for each of `origin`, `offer`, `number` and `is_contested`. Numbers are little-endian.
     pub fn to_bytes(self) -> [u8; 24] {
-        let number = |digest: Option<PayloadDigest>| digest.map_or(0, PayloadDigest::number);
+        let number = |digest: Option<RetainedDigest>| digest.map_or(0, RetainedDigest::number);
         let small = [
             self.origin as u8,
             self.offer as u8,
@@ -214,10 +214,10 @@ impl TwoWayState {
             OfferState::Accepted,
         ];
         Some(Self {
-            payload: PayloadDigest::from_number(u64::from_le_bytes(*payload)),
+            payload: RetainedDigest::from_number(u64::from_le_bytes(*payload)),
             origin: *origins.get(usize::from(origin))?,
             receivers: u32::from_le_bytes(*receivers),
-            pending: PayloadDigest::from_number(u64::from_le_bytes(*pending)),
+            pending: RetainedDigest::from_number(u64::from_le_bytes(*pending)),
             offer: *offers.get(usize::from(offer))?,
             number,
             is_contested: is_contested != 0,
@@ -232,10 +232,10 @@ mod tests {
     #[test]
     fn a_state_is_read_as_it_was_stored() {
         let state = TwoWayState {
-            payload: Some(PayloadDigest::of(b"on")),
+            payload: Some(RetainedDigest::of(b"on")),
             origin: RetainedOrigin::Bridge,
             receivers: 7,
-            pending: Some(PayloadDigest::of(b"")),
+            pending: Some(RetainedDigest::of(b"")),
             offer: OfferState::SeveralOpen,
             number: 200,
             is_contested: true,

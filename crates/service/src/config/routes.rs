@@ -97,10 +97,33 @@ pub(super) fn read<'a>(
             session.two_way = true;
         }
     }
+    warn_of_save_intervals(&routes, sessions);
     PendingRoutes {
         routes,
         opposite,
         topic_matches,
+    }
+}
+
+/// Warns about `save_interval` at a session that gets messages only from two-way routes.
+fn warn_of_save_intervals(routes: &[PendingRoute<'_>], sessions: &mut SessionTable<'_>) {
+    let mut only_two_way = BTreeMap::new();
+    for PendingRoute { spec, .. } in routes {
+        let is_two_way = spec.subscriptions.iter().any(|asked| asked.no_local);
+        for binding in &spec.bindings {
+            *only_two_way.entry(&binding.sink).or_insert(true) &= is_two_way;
+        }
+    }
+    for (name, only_two_way) in only_two_way {
+        if let Some(session) = sessions.get_mut(name).filter(|it| it.two_way)
+            && only_two_way
+            && session.section.has("save_interval")
+        {
+            session.section.key("save_interval").warn(
+                "`save_interval` repairs only one-way routes, and all routes to this session are two-way",
+                "remove it; after a crash of this broker, run `mqtt-bridge resync` for the direction to it",
+            );
+        }
     }
 }
 

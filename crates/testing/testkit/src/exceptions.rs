@@ -35,7 +35,6 @@ pub enum Exception {
     OrderByKey,
 
     RetainedWithoutFlag,
-    RetainedAfterKill,
     RetainedAfterRedrive,
     RetainedAfterTakeover,
     RetainedRestoreInterrupted,

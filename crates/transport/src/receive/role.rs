@@ -241,9 +241,8 @@ impl SessionRole for &ReaderRole {
         // This may wait for the store, so it comes first: the filters can then be read too.
         self.load_records().await;
         self.known_filters.load().await;
-        (self.subscriptions).handle(SubscriberEvent::ReplaysInherited(
-            self.known_filters.replaying(),
-        ));
+        let replaying = self.known_filters.replaying(&self.subscriptions.wanted());
+        (self.subscriptions).handle(SubscriberEvent::ReplaysInherited(replaying));
         let room = usize::from(self.config().receive_maximum.get());
         tokio::select! {
             biased;

@@ -10,8 +10,8 @@ mod tests;
 use std::sync::Arc;
 
 use bridge_core::{
-    Acknowledge, BindingKey, Clock, FilterTrie, Message, OfferState, PayloadDigest, Receipt,
-    RecordSequence, RetainedKey, RetainedOrigin, RetainedRecords, RetainedReplay, TopicFilter,
+    Acknowledge, BindingKey, Clock, FilterTrie, Message, OfferState, Receipt, RecordSequence,
+    RetainedDigest, RetainedKey, RetainedOrigin, RetainedRecords, RetainedReplay, TopicFilter,
     TwoWayState, short_digest_of,
 };
 
@@ -378,7 +378,7 @@ impl TwoWayTopics {
         let sum = |digests: &[u32]| digests.iter().fold(0, |sum, it| it.wrapping_add(sum));
         (audiences.len() + partners.len() > 0).then(|| TwoWayValue {
             key: RetainedKey::in_session(self.records.session, topic),
-            payload: PayloadDigest::of(&message.payload),
+            payload: RetainedDigest::of(&message.payload),
             partners: sum(&partners),
             audience: sum(&audiences),
             is_ordered: !self.ordered.matching(topic).is_empty(),

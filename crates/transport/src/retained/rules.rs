@@ -7,13 +7,13 @@
 //! to the other one. That message may have replaced a newer one there. So on such a topic, the bridge's own
 //! messages have to go back too, and `pending` only says which echo comes last.
 
-use bridge_core::{OfferState, PayloadDigest, RetainedKey, RetainedOrigin, TwoWayState};
+use bridge_core::{OfferState, RetainedDigest, RetainedKey, RetainedOrigin, TwoWayState};
 
 /// A retained message on a topic of a two-way route.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct TwoWayValue {
     pub(super) key: RetainedKey,
-    pub(super) payload: PayloadDigest,
+    pub(super) payload: RetainedDigest,
     /// A digest of the sessions that write this topic through the bridge.
     pub(super) partners: u32,
     /// A digest of the bindings that get the messages of this topic.
@@ -155,7 +155,7 @@ impl TwoWayValue {
             && self.provenance(state) != Provenance::Forwarded
     }
 
-    fn is(self, payload: Option<PayloadDigest>) -> bool {
+    fn is(self, payload: Option<RetainedDigest>) -> bool {
         payload == Some(self.payload)
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use bridge_core::{
-    PayloadDigest, RetainedKey, RetainedOrigin, RetainedRecord, StateStore, TwoWayState,
+    RetainedDigest, RetainedKey, RetainedOrigin, RetainedRecord, StateStore, TwoWayState,
 };
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
@@ -94,13 +94,13 @@ pub(crate) fn encode(records: &SessionRecords) -> Vec<u8> {
     bytes
 }
 
-fn decode(bytes: &[u8]) -> Option<Vec<(u64, PayloadDigest)>> {
+fn decode(bytes: &[u8]) -> Option<Vec<(u64, RetainedDigest)>> {
     let (content, checksum) = bytes.split_last_chunk()?;
     (crc32c::crc32c(content) == u32::from_le_bytes(*checksum)).then_some(())?;
     let (numbers, _) = content.strip_prefix(MAGIC)?.as_chunks();
     let (pairs, _) = numbers.get(1..)?.as_chunks();
     let value = |&[topic, payload]: &[[u8; 8]; 2]| {
-        let payload = PayloadDigest::from_number(u64::from_le_bytes(payload))?;
+        let payload = RetainedDigest::from_number(u64::from_le_bytes(payload))?;
         Some((u64::from_le_bytes(topic), payload))
     };
     Some(pairs.iter().filter_map(value).collect())
@@ -115,7 +115,7 @@ mod tests {
         let mut bytes = MAGIC.to_vec();
         bytes.extend([7_u64, 1, 2].into_iter().flat_map(u64::to_le_bytes));
         bytes.extend(crc32c::crc32c(&bytes).to_le_bytes());
-        let payload = PayloadDigest::from_number(2).unwrap();
+        let payload = RetainedDigest::from_number(2).unwrap();
         assert_eq!(decode(&bytes).unwrap(), [(1, payload)]);
         for at in 0..bytes.len() {
             assert_eq!(decode(&bytes[..at]), None, "cut at {at}");

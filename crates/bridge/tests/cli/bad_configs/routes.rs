@@ -423,3 +423,17 @@ fn fields_that_do_nothing() {
     ];
     insta::assert_snapshot!("effects", refused(cases));
 }
+
+#[test]
+fn a_save_interval_that_no_route_can_use_gets_a_warning() {
+    let one_way = after("    client_id: plant-7-up", "    save_interval: 1m");
+    let two_way = one_way
+        .replace("    from:", "    direction: both\n    from:")
+        .replace("topic: \"plants/7/{topic}\"", "add_prefix: plants/7/");
+    for (text, is_warned) in [(one_way, false), (two_way, true)] {
+        let (said, satisfied) = check(text.as_bytes());
+        assert!(satisfied, "{said}");
+        let has_warning = said.contains("`save_interval` repairs only one-way routes");
+        assert_eq!(has_warning, is_warned, "{said}");
+    }
+}

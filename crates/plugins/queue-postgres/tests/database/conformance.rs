@@ -340,7 +340,7 @@ fn i08_the_next_replica_has_the_two_way_state_that_was_saved() {
     let first = UnderTest::new(&server, &runtime);
     let key = RetainedKey::new("cloud", &Topic::parse("t").unwrap());
     let records = first.store().retained_store().records().unwrap().clone();
-    let payload = Some(bridge_core::PayloadDigest::of(b"on"));
+    let payload = Some(bridge_core::RetainedDigest::of(b"on"));
     records.update(key, Timestamp::from_millis(1), |state| {
         state.pending = payload;
     });

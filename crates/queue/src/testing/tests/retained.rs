@@ -1,6 +1,6 @@
 //! The records of retained topics outlast a power cut, a full disk and an upgrade.
 
-use bridge_core::{PayloadDigest, RetainedKey, RetainedRecords, RetainedStore as _};
+use bridge_core::{RetainedDigest, RetainedKey, RetainedRecords, RetainedStore as _};
 
 use super::*;
 
@@ -15,7 +15,7 @@ fn records(journal: &Journal) -> &RetainedRecords {
 }
 
 fn change(journal: &Journal, number: u64, payload: u64) {
-    let payload = PayloadDigest::from_number(payload);
+    let payload = RetainedDigest::from_number(payload);
     records(journal).update(topic(number), NOW, |state| state.pending = payload);
 }
 
@@ -26,7 +26,7 @@ fn save(journal: &Journal) {
 }
 
 /// The payloads of the first topics after a power cut.
-fn after_power_cut<const N: usize>(disk: &SimDisk) -> [Option<PayloadDigest>; N] {
+fn after_power_cut<const N: usize>(disk: &SimDisk) -> [Option<RetainedDigest>; N] {
     let (journal, _) = open(&disk.after_power_cut(1));
     std::array::from_fn(|number| records(&journal).get(topic(number as u64))?.two_way.pending)
 }
@@ -41,7 +41,7 @@ fn i08_a_saved_record_survives_a_power_cut_and_its_file_stays_small() {
     }
     assert_eq!(
         after_power_cut(&disk),
-        [PayloadDigest::from_number(300); 100]
+        [RetainedDigest::from_number(300); 100]
     );
     assert!(disk.used() < 600_000, "{} bytes", disk.used());
 }
@@ -56,7 +56,7 @@ fn i08_after_a_power_cut_a_two_way_record_is_not_older_than_the_queue() {
         assert!(!records(&journal).has_unsaved());
         assert_eq!(
             after_power_cut(&disk),
-            [PayloadDigest::from_number(payload)]
+            [RetainedDigest::from_number(payload)]
         );
     }
     // A one-way route causes no such sync.
@@ -84,7 +84,7 @@ fn i14_records_of_two_way_routes_are_saved_on_a_full_disk_also_after_a_restart()
     }
     assert_eq!(
         after_power_cut(&disk),
-        [PayloadDigest::from_number(2); 1_000]
+        [RetainedDigest::from_number(2); 1_000]
     );
     // When the reserve is used up, nobody waits for ever.
     for payload in 3..10 {
@@ -92,6 +92,26 @@ fn i14_records_of_two_way_routes_are_saved_on_a_full_disk_also_after_a_restart()
         save(&journal);
     }
     assert!(records(&journal).has_unsaved());
+}
+
+#[test]
+fn i08_the_times_that_a_full_disk_had_no_room_for_are_saved_later() {
+    let disk = SimDisk::new(1);
+    let (journal, _) = open(&disk);
+    records(&journal).request_reserve();
+    change(&journal, 0, 1);
+    save(&journal);
+    disk.set_capacity(Some(disk.used()));
+    // These changes take so much of the reserve that the file has to grow.
+    (0..4_000).for_each(|number| change(&journal, number, 2));
+    save(&journal);
+    records(&journal).note(topic(5_000), NOW, NOW);
+    save(&journal);
+    let has_time = |disk: &SimDisk| records(&open(disk).0).get(topic(5_000)).is_some();
+    assert!(!has_time(&disk.after_power_cut(1)));
+    disk.set_capacity(None);
+    drop(journal);
+    assert!(has_time(&disk));
 }
 
 #[test]

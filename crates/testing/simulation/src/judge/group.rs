@@ -274,6 +274,8 @@ impl GroupJudge<'_> {
         for (number, copies) in copies {
             let resent = self.receivers(*number).count().saturating_sub(1);
             let mut from_source = std::iter::repeat_n(Exception::DuplicateFromSource, resent);
+            let takeovers = self.takeovers_during_write(*number);
+            let mut stored_again = std::iter::repeat_n(Exception::DuplicateAfterKill, takeovers);
             for (before, again) in copies.iter().zip(&copies[1..]) {
                 let [first, second] = [before, again].map(|it| (it.at - self.begun, &it.client));
                 let seen = format!(
@@ -281,11 +283,29 @@ impl GroupJudge<'_> {
                     binding.name
                 );
                 let excuse = self.excuse_for_repeating(before, destination);
+                let excuse = excuse.or_else(|| stored_again.next());
                 let finding =
                     Finding::new("I09", seen).unless(excuse.or_else(|| from_source.next()));
                 self.findings.push(finding);
             }
         }
+    }
+
+    /// How often a member has lost its queue to another one while it had not acknowledged this message. It
+    /// cannot learn whether its write took place, so it stores the message again.
+    fn takeovers_during_write(&self, number: u64) -> usize {
+        let moves = self.around.database.moves();
+        let adoptions = moves.iter().filter(|moved| moved.of.is_none());
+        let during_write = adoptions.filter(|moved| {
+            let mut transfers = self.source.transfers.get(&number).into_iter().flatten();
+            transfers.any(|it| {
+                it.client.ends_with(moved.from.as_str())
+                    && it
+                        .acknowledged
+                        .is_some_and(|at| (it.sent..at).contains(&moved.at))
+            })
+        });
+        during_write.count()
     }
 
     fn excuse_for_repeating(&self, copy: &Arrival, destination: &Record) -> Option<Exception> {

@@ -69,7 +69,6 @@ impl Judge<'_> {
                 ),
                 // The newest message may have been sent again and then dropped.
                 (self.drops(dropped), Exception::DroppedByPolicy),
-                (self.repeats(&mapped, there), Exception::RetainedAfterKill),
                 (
                     self.cannot_restore(&topic, number),
                     Exception::RetainedRestoreInterrupted,
@@ -95,21 +94,6 @@ impl Judge<'_> {
     /// Whether `on_full` may have dropped some of the `dropped` messages.
     fn drops(&self, dropped: u64) -> bool {
         self.binding.on_full != OnFull::Backpressure && dropped > 0
-    }
-
-    /// Whether a message arrived at `topic` twice, and a process was killed. The process had not
-    /// yet saved that the message was delivered.
-    fn repeats(&self, topic: &str, number: Option<u64>) -> bool {
-        let mut faults = self.plan.faults.iter();
-        let dies =
-            faults.any(|fault| matches!(fault.trouble, Trouble::Kill | Trouble::PowerCut(_)));
-        let broker = &self.around.brokers[self.binding.host];
-        dies && broker.with_record(|record| {
-            let arrivals = record.arrivals.iter();
-            let same =
-                arrivals.filter(|arrival| arrival.topic == topic && arrival.number == number);
-            same.count() > 1
-        })
     }
 
     /// Whether the destination has lost its retained messages in a restart, and the bridge could not

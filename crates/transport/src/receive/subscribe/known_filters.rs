@@ -24,7 +24,7 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tracing::warn;
 
-use crate::{SessionConfig, SessionKind};
+use crate::{DesiredSubscriptions, SessionConfig, SessionKind};
 
 /// How long a subscription waits for the store.
 const STORE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -281,7 +281,17 @@ impl KnownFilters {
     }
 
     /// The filters for which a broker may still have replays that look like live messages.
-    pub(in crate::receive) fn replaying(&self) -> Vec<TopicFilter> {
+    ///
+    /// Without a record, these are all `wanted` two-way filters: a full disk may have kept an earlier process
+    /// from writing it.
+    pub(in crate::receive) fn replaying(&self, wanted: &DesiredSubscriptions) -> Vec<TopicFilter> {
+        if self.is_empty() {
+            let two_way = wanted
+                .subscriptions
+                .iter()
+                .filter(|it| wanted.is_two_way(it));
+            return two_way.map(|it| it.filter.clone()).collect();
+        }
         let cache = self.cache();
         let all = cache.by_broker.values().flatten();
         let replaying = all.filter(|(_, audience)| audience.ends_with(REPLAYING));

@@ -1,4 +1,3 @@
-# I08: after 44.381s, the bridge has set p/t/east/b at east back from Some(7) to Some(4)
 bindings: []
 ephemeral: false
 faults:

@@ -1,5 +1,3 @@
-# I09: binding one: 21 was accepted at (202.426s, "to-east-bridge-2"), and again at (204.595s, "to-east-bridge-0")
-# I09: binding one: 42 was accepted at (202.426s, "to-east-bridge-2"), and again at (204.595s, "to-east-bridge-0")
 bindings:
 - {"host":"east","max_dead_letters":1000000,"max_deferred":1000000,"max_entries":1000000,"max_in_flight":100,"name":"one","on_expired":"drop","on_full":"backpressure","own_session":false,"qos":null,"route":"route"}
 ephemeral: false
