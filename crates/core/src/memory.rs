@@ -104,6 +104,11 @@ impl MemoryBudget {
         bytes / INDEX_ENTRY_BYTES
     }
 
+    /// How much memory so many entries of the index take.
+    pub const fn index_bytes(entries: u64) -> u64 {
+        entries.saturating_mul(INDEX_ENTRY_BYTES)
+    }
+
     /// How many entries the index of the store may have: one for each message at each binding.
     pub const fn index_entries(self) -> u64 {
         self.share(42) / INDEX_ENTRY_BYTES

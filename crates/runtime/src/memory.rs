@@ -38,6 +38,8 @@ pub(crate) struct RuntimeMemory {
     pub(crate) steps: StepMemory,
     /// The bytes that the tables of expressions take from the index.
     pub(crate) tables: AtomicU64,
+    /// The bytes that the deferred messages of other replicas take from the index.
+    pub(crate) adopted_deferrals: AtomicU64,
     /// One permit for each read from the store, until its binding has counted the result.
     pub(crate) reads: Arc<Semaphore>,
     /// One permit for each byte.
@@ -105,6 +107,7 @@ impl RuntimeMemory {
             buffers: MemoryPool::new(budget.bindings()),
             keys: MemoryPool::new(budget.waiting_topics()),
             tables: AtomicU64::default(),
+            adopted_deferrals: AtomicU64::default(),
             steps: StepMemory::new(budget),
             reads: Arc::new(Semaphore::new(MAX_READS)),
             overdrafts: Arc::new(Semaphore::new(ALL_OVERDRAFTS)),

@@ -198,7 +198,9 @@ impl Lane {
         if self.effects.is_empty() {
             self.memory.forget_wanted();
             if self.adopted.entries > 0 {
-                self.adopted = usage().adopted;
+                let usage = usage();
+                self.adopted = usage.adopted;
+                self.keys.set_usage(&usage);
             }
             self.review_excess(usage);
             self.leave_superseded();

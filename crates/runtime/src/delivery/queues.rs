@@ -204,6 +204,7 @@ impl DeliveryStore for BindingQueues {
         let step_state = self.memory.steps.durable.used.load(Ordering::Relaxed);
         let others = step_state
             + self.memory.tables.load(Ordering::Relaxed)
+            + self.memory.adopted_deferrals.load(Ordering::Relaxed)
             + self.retained.usage().records * MemoryBudget::RETAINED_RECORD_BYTES;
         let total =
             self.store.resources().indexed_entries() + MemoryBudget::as_index_entries(others);

@@ -148,6 +148,7 @@ impl SimBroker {
         let mut state = self.state();
         for (at, topic, before) in std::mem::take(&mut state.replaced).into_iter().rev() {
             if at.elapsed() < SAVE_INTERVAL {
+                state.record.reverted.push((Instant::now(), topic.clone()));
                 state.retained.remove(&topic);
                 state.retained.extend(before.map(|it| (topic, it)));
             }

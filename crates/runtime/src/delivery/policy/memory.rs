@@ -9,8 +9,9 @@
 //! extra memory for one message.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
-use bridge_core::{BoxFuture, Quantity, ReadLimit, Topic};
+use bridge_core::{BoxFuture, MemoryBudget, Quantity, ReadLimit, StoreUsage, Topic};
 use futures_util::FutureExt as _;
 
 use crate::delivery::order::{DEFERRAL_BYTES, Deferrals, Scheduler, key_bytes};
@@ -53,6 +54,13 @@ pub(crate) struct MessageMemory {
 #[derive(Debug)]
 pub(crate) struct KeyMemory {
     share: PoolShare,
+    runtime: Arc<RuntimeMemory>,
+    /// How many waiting messages another replica has received. If they are deferred, they take their memory
+    /// from the index, so that a takeover makes no dead letters (I41).
+    adopted: u64,
+    /// The bytes that they have taken, and the most that they may take.
+    from_index: u64,
+    index_limit: u64,
 }
 
 /// The memory of these messages in a lane.
@@ -223,9 +231,48 @@ impl MessageMemory {
 // === impl KeyMemory ===
 
 impl KeyMemory {
-    pub(crate) fn new(runtime: &RuntimeMemory) -> Self {
+    pub(crate) fn new(runtime: &Arc<RuntimeMemory>) -> Self {
         Self {
             share: PoolShare::new(&runtime.keys, Arc::default()),
+            runtime: runtime.clone(),
+            adopted: 0,
+            from_index: 0,
+            index_limit: 0,
+        }
+    }
+
+    /// Learns how many messages are adopted, and how much room the index has for them.
+    pub(crate) fn set_usage(&mut self, usage: &StoreUsage) {
+        let room = usage.room.map_or(u64::MAX, |room| room.queue.entries);
+        let room = MemoryBudget::index_bytes(room);
+        self.adopted = usage.adopted.entries;
+        self.index_limit = self.from_index.saturating_add(room);
+    }
+
+    /// The part of `bytes` that counts towards the share, if they are for so many `deferred` messages.
+    fn own_part(&self, bytes: u64, deferred: u64, scheduler: &Scheduler) -> u64 {
+        let of_deferred = bytes.saturating_sub(scheduler.parked_memory());
+        let of_adopted = of_deferred.saturating_mul(self.adopted.min(deferred)) / deferred.max(1);
+        bytes - of_adopted.min(self.index_limit)
+    }
+
+    fn used(&self, scheduler: &Scheduler, deferrals: &Deferrals) -> u64 {
+        let bytes = key_memory(scheduler, deferrals);
+        self.own_part(bytes, deferrals.quantity().entries, scheduler)
+    }
+
+    fn with_deferral(&self, key: &Topic, scheduler: &Scheduler, deferrals: &Deferrals) -> u64 {
+        let is_new = scheduler.gate(key).is_none();
+        let more = DEFERRAL_BYTES + u64::from(is_new) * key_bytes(key);
+        let bytes = key_memory(scheduler, deferrals) + more;
+        self.own_part(bytes, deferrals.quantity().entries + 1, scheduler)
+    }
+
+    fn take_from_index(&mut self, bytes: u64) {
+        let before = std::mem::replace(&mut self.from_index, bytes);
+        if bytes != before {
+            let all = &self.runtime.adopted_deferrals;
+            all.fetch_add(bytes.wrapping_sub(before), Ordering::Relaxed);
         }
     }
 
@@ -236,7 +283,7 @@ impl KeyMemory {
         scheduler: &Scheduler,
         deferrals: &Deferrals,
     ) -> bool {
-        key_memory(scheduler, deferrals) >= self.share.fair() * percent / 100
+        self.used(scheduler, deferrals) >= self.share.fair() * percent / 100
     }
 
     /// Whether there is memory for one more deferred message, with a reserve left for parked
@@ -247,7 +294,7 @@ impl KeyMemory {
         scheduler: &Scheduler,
         deferrals: &Deferrals,
     ) -> bool {
-        let bytes = with_deferral(key, scheduler, deferrals) + self.share.guaranteed() / 4;
+        let bytes = self.with_deferral(key, scheduler, deferrals) + self.share.guaranteed() / 4;
         // The memory of parked messages is not counted, because it is freed when they are deferred.
         deferrals.quantity().entries == 0
             || bytes.saturating_sub(scheduler.parked_memory()) <= self.share.fair()
@@ -262,15 +309,23 @@ impl KeyMemory {
         deferrals: &Deferrals,
     ) -> bool {
         let bytes = match key {
-            Some(key) => with_deferral(key, scheduler, deferrals),
-            None => key_memory(scheduler, deferrals) + RESTORE_ROOM,
+            Some(key) => self.with_deferral(key, scheduler, deferrals),
+            None => self.used(scheduler, deferrals) + RESTORE_ROOM,
         };
         deferrals.quantity().entries == 0 || bytes <= self.share.available()
     }
 
     /// Takes the memory that the keys use now, and gives back the rest.
     pub(crate) fn update(&mut self, scheduler: &Scheduler, deferrals: &Deferrals) {
-        self.share.set_used(key_memory(scheduler, deferrals));
+        let used = self.used(scheduler, deferrals);
+        self.take_from_index(key_memory(scheduler, deferrals) - used);
+        self.share.set_used(used);
+    }
+}
+
+impl Drop for KeyMemory {
+    fn drop(&mut self) {
+        self.take_from_index(0);
     }
 }
 
@@ -278,14 +333,9 @@ fn key_memory(scheduler: &Scheduler, deferrals: &Deferrals) -> u64 {
     scheduler.memory() + deferrals.quantity().entries * DEFERRAL_BYTES
 }
 
-fn with_deferral(key: &Topic, scheduler: &Scheduler, deferrals: &Deferrals) -> u64 {
-    let is_new = scheduler.gate(key).is_none();
-    key_memory(scheduler, deferrals) + DEFERRAL_BYTES + u64::from(is_new) * key_bytes(key)
-}
-
 #[cfg(test)]
 mod tests {
-    use bridge_core::{DeferInfo, MemoryBudget, Reason, Seq};
+    use bridge_core::{DeferInfo, Reason, Seq};
 
     use super::*;
     use crate::delivery::order::Deferral;

@@ -50,6 +50,8 @@ pub struct Record {
     pub left: Vec<(Instant, String)>,
     /// The changes of the retained messages, in order.
     pub retained: Vec<(Instant, RetainedChange)>,
+    /// When a return to the last save has undone a change of the retained message of a topic.
+    pub reverted: Vec<(Instant, String)>,
 }
 
 /// A change of the retained messages of a broker.

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 use super::{Finding, Times, faults_at};
 use crate::bridge::Bridge;
-use crate::broker::{Arrival, Record, RetainedChange, SAVE_INTERVAL, number_of};
+use crate::broker::{Arrival, Record, RetainedChange, number_of};
 use crate::plan::{CLOUD, DESTINATIONS, Fault, Plan, SOURCE, Trouble, TwoWayEdit, TwoWaySetup};
 use crate::surroundings::Surroundings;
 
@@ -139,6 +139,17 @@ impl BrokerSide {
         Some((*at, self.record.ended.get(number).copied()))
     }
 
+    /// When the broker has lost a change of the topic, by a return to its last save.
+    fn reverted(&self) -> impl Iterator<Item = Instant> {
+        let reverted = self.record.reverted.iter();
+        reverted.filter_map(|(at, topic)| (*topic == self.topic).then_some(*at))
+    }
+
+    /// The excuse if that has happened before `until`.
+    fn excuse_for_older_save(&self, until: Instant) -> Option<Exception> {
+        (self.reverted().any(|at| at <= until)).then_some(Exception::RetainedOlderSave)
+    }
+
     /// When the broker has restarted without its data.
     fn emptied(&self) -> impl Iterator<Item = Instant> {
         let changes = self.record.retained.iter();
@@ -193,36 +204,18 @@ impl TwoWayJudge<'_> {
         let missed = self.excuse_for_missed_deletion(written..at);
         let is_ordered = self.plan.two_way.is_some_and(|it| it.is_ordered);
         // The broker of the writer may have lost that message itself.
-        let is_lost = self.plan.faults.iter().any(|it| {
-            it.trouble == Trouble::OlderSave(self.writer.host)
-                && (written..at.min(written + SAVE_INTERVAL)).contains(&(self.begun + it.at))
-        });
+        let is_lost = self
+            .writer
+            .reverted()
+            .any(|it| (written..=at).contains(&it));
         missed
             .filter(|_| (may_restore || is_ordered) && truth.is_none())
             .or(is_lost.then_some(Exception::RetainedOlderSave))
-            .or(self.excuse_for_older_save(&self.other, at))
+            .or(self.other.excuse_for_older_save(at))
             .or((may_restore
                 && (self.was_fetched_before(written, &sent)
                     || self.was_restoring(number, written)))
             .then_some(Exception::RetainedDuringRestore))
-    }
-
-    /// The excuse if a broker has lost a change of the topic before `until`, by a return to its last save.
-    fn excuse_for_older_save(&self, side: &BrokerSide, until: Instant) -> Option<Exception> {
-        let faults = self.plan.faults.iter();
-        let crashes = faults.filter(|it| it.trouble == Trouble::OlderSave(side.host));
-        let mut crashes = crashes
-            .map(|it| self.begun + it.at)
-            .filter(|at| *at <= until);
-        let loses_change = |crash: Instant| {
-            side.record.retained.iter().any(|(at, change)| {
-                matches!(change, RetainedChange::Set { topic, .. } if *topic == side.topic)
-                    && (*at..*at + SAVE_INTERVAL).contains(&crash)
-            })
-        };
-        crashes
-            .any(loses_change)
-            .then_some(Exception::RetainedOlderSave)
     }
 
     /// The faults that last at `time`, or have ended at most `slack` before it.
@@ -338,7 +331,7 @@ impl TwoWayJudge<'_> {
         // The restore cannot bring a message that its source has refused, and it must not bring an older one.
         let was_refused =
             writer.retained.is_none() && losses.any(|at| other.has_refused(truth, at));
-        let older_save = |side| self.excuse_for_older_save(side, Instant::now());
+        let older_save = |side: &BrokerSide| side.excuse_for_older_save(Instant::now());
         let excuse = consequence
             .or(older_save(writer).or(older_save(other)))
             .or(missed.filter(|_| truth.is_none()))
@@ -359,14 +352,14 @@ impl TwoWayJudge<'_> {
             third.topic, third.retained, third.host
         );
         // That route gets no messages that the bridge has restored.
-        let excuse = self.excuse_for_older_save(&self.writer, Instant::now());
+        let excuse = self.writer.excuse_for_older_save(Instant::now());
         // After an orderly end of its connection, the bridge has no reason for a repair.
         let is_unseen = |fault: &&Fault| {
             let mut faults = self.faults_at(self.begun + fault.at, Duration::ZERO);
             fault.trouble == Trouble::OlderSave(third.host) && faults.any(|it| *it == Trouble::Stop)
         };
         let unseen = self.plan.faults.iter().find(is_unseen);
-        let excuse = excuse.or(unseen.and(self.excuse_for_older_save(third, Instant::now())));
+        let excuse = excuse.or(unseen.and(third.excuse_for_older_save(Instant::now())));
         (is_missing && self.writer.emptied().count() == 0)
             .then(|| Finding::new("I08", seen).unless(excuse))
     }

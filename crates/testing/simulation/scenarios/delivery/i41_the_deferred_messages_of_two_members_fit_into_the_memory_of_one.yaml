@@ -1,4 +1,3 @@
-# I07: binding one: 182, 196, 203, 217, 224, 238, 245, 259, 266, 280, 287 have not arrived
 bindings:
 - {"host":"east","max_dead_letters":1000000,"max_deferred":1000000,"max_entries":1000000,"max_in_flight":100,"name":"one","on_expired":"drop","on_full":"backpressure","own_session":false,"qos":null,"route":"route"}
 cache_limit: 8000
