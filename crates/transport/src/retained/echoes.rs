@@ -286,9 +286,11 @@ impl TwoWayTopics {
         if record.sequence <= self.fetch_sent {
             forget_replaced(&mut state);
         }
+        let is_open = matches!(state.offer, OfferState::Open | OfferState::SeveralOpen);
+        // The message of an earlier process may never be published again.
+        let is_abandoned = is_open && record.sequence <= self.started;
         let is_replaced = match state.offer {
-            // The message of an earlier process may never be published again.
-            OfferState::Open | OfferState::SeveralOpen => record.sequence > self.started,
+            OfferState::Open | OfferState::SeveralOpen => !is_abandoned,
             OfferState::Accepted => true,
             OfferState::Closed => {
                 state.origin == RetainedOrigin::Bridge
@@ -298,6 +300,8 @@ impl TwoWayTopics {
         };
         match value.provenance(state) {
             Provenance::Unknown if is_replaced && !state.is_contested => Provenance::Outdated,
+            // A restore has waited for the messages on their way here, so it needs this one.
+            Provenance::Outdated if is_abandoned => Provenance::Own,
             provenance => provenance,
         }
     }
