@@ -8,6 +8,7 @@ mod settings;
 
 use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use bridge_core::{
     BindingKey, Clock, DeliveryStore, Name, Placement, PutTarget, Reason, Seq, Sink, StoreFuture,
@@ -40,6 +41,8 @@ pub struct RunningBinding {
     pub(crate) clock: Arc<dyn Clock>,
     /// Wakes the worker when there may be something to do.
     pub(crate) wake: Arc<Notify>,
+    /// How often the binding has got messages from another replica or an earlier process while it ran.
+    pub(crate) adoptions: AtomicU64,
     /// The steps of the latest configuration. They apply at once, even if the lane still runs with
     /// its old settings.
     steps: RwLock<Option<BindingSteps>>,
@@ -95,6 +98,7 @@ impl RunningBinding {
             store,
             clock,
             wake,
+            adoptions: AtomicU64::default(),
             puts: Mutex::default(),
         }
     }

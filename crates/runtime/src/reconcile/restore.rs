@@ -6,6 +6,7 @@ mod save_interval;
 
 use std::future::pending;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bridge_core::{
@@ -38,6 +39,9 @@ const UNDAMPED_RESTORES: u32 = 3;
 /// The longest such wait. After twice this time without a loss, the count begins again.
 const MAX_DAMPING: Duration = Duration::from_secs(600);
 
+/// For this long after a restore, the way back may still adopt messages from before the loss.
+const ADOPTION_TIME: Duration = Duration::from_secs(600);
+
 /// Restores the retained messages that one source has for one destination.
 #[derive(Debug)]
 pub(crate) struct Restorer {
@@ -64,6 +68,8 @@ impl Restorer {
         // The record is read once for each connection.
         let mut read_for = None;
         let mut must_write_finished = false;
+        // The adoptions on the way back before the latest restore.
+        let mut adoptions = None;
         loop {
             let link = self.sink.link();
             if !matches!(link, LinkState::Up { limits, .. } if limits.retain_available) {
@@ -83,12 +89,16 @@ impl Restorer {
                 is_first = stage.is_none() && read_for.is_none();
                 (read_for, must_write_finished) = (Some(link), stage.is_none());
             }
+            // The source has got these messages only now, so the restore has missed them.
+            adoptions.take_if(|_| self.clock.monotonic() > latest + ADOPTION_TIME);
+            is_interrupted |= adoptions.is_some() && adoptions < self.adoptions_on_way_back();
             let is_partial = !left_out.is_empty();
             let can_complete = is_partial && self.is_any_granted(&left_out);
             if self.sink.state_lost() != handled || can_complete || is_interrupted {
                 if self.clock.monotonic().saturating_sub(latest) > MAX_DAMPING * 2 {
                     in_a_row = 0;
                 }
+                adoptions = self.adoptions_on_way_back();
                 let restore = async {
                     if let Some(doublings) = in_a_row.checked_sub(UNDAMPED_RESTORES) {
                         sleep(Duration::from_secs(1 << doublings.min(10)).min(MAX_DAMPING)).await;
@@ -111,7 +121,7 @@ impl Restorer {
             // Both a change of the link and the end of the interval lead to the next check.
             if is_partial {
                 let _ = timeout(GRANT_POLL_INTERVAL, self.sink.changed(link)).await;
-            } else if must_write_finished || read_for != Some(link) {
+            } else if must_write_finished || read_for != Some(link) || adoptions.is_some() {
                 let _ = timeout(RECORD_RETRY, self.sink.changed(link)).await;
             } else {
                 self.sink.changed(link).await;
@@ -340,6 +350,19 @@ impl Restorer {
             && all.any(|(route, spec, _)| self.leads_back(&route.source, &spec.sink));
         let (source, _) = topology.sources.get(&self.destination)?;
         leads_back.then_some(&**source)
+    }
+
+    /// The sum of [`adoptions`](crate::delivery::binding::RunningBinding::adoptions); `None` without a way back.
+    fn adoptions_on_way_back(&self) -> Option<u64> {
+        let topology = self.topology.current();
+        self.way_back(&topology)?;
+        let back = topology
+            .in_order()
+            .filter(|(route, spec, _)| self.leads_back(&route.source, &spec.sink));
+        Some(
+            back.map(|(.., binding)| binding.adoptions.load(Ordering::Relaxed))
+                .sum(),
+        )
     }
 
     fn leads_back(&self, from: &Name, to: &Name) -> bool {

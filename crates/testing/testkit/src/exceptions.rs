@@ -40,6 +40,7 @@ pub enum Exception {
     RetainedRestoreInterrupted,
     RetainedDuringRestore,
     RetainedOlderSave,
+    RetainedAfterStoreFailure,
 
     DuplicateAfterLostConnection,
     DuplicateFromSource,

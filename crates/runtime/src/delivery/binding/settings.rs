@@ -1,6 +1,7 @@
 //! Changing the settings of a binding, or removing it, while its worker runs.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use bridge_core::Sink;
 use parking_lot::MutexGuard;
@@ -93,7 +94,10 @@ impl RunningBinding {
         if has_deferred {
             return self.read_again();
         }
-        self.lane().rewind(&self.usage());
+        let usage = self.usage();
+        self.lane().rewind(&usage);
+        self.adoptions
+            .fetch_add((usage.waiting() > 0).into(), Ordering::Relaxed);
         self.wake.notify_one();
     }
 

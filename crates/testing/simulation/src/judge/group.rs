@@ -245,7 +245,10 @@ impl GroupJudge<'_> {
             // A member without its database cannot say that it has lost the destination too.
             let may_be_stale = |it: &Fault| {
                 (0..self.group.members).any(|member| cuts_the_database(it, member))
-                    || matches!(it.trouble, Trouble::Member(_, MemberFault::Away(..)))
+                    || matches!(
+                        it.trouble,
+                        Trouble::Member(_, MemberFault::Away(..)) | Trouble::AnswersLost
+                    )
             };
             let is_outage = self.plan.faults.iter().any(|it| {
                 let mut others = self.plan.faults.iter();

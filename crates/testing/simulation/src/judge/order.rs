@@ -70,6 +70,10 @@ impl Judge<'_> {
                 // The newest message may have been sent again and then dropped.
                 (self.drops(dropped), Exception::DroppedByPolicy),
                 (
+                    self.repeats_after_store_failure(&mapped, there),
+                    Exception::RetainedAfterStoreFailure,
+                ),
+                (
                     self.cannot_restore(&topic, number),
                     Exception::RetainedRestoreInterrupted,
                 ),
@@ -94,6 +98,20 @@ impl Judge<'_> {
     /// Whether `on_full` may have dropped some of the `dropped` messages.
     fn drops(&self, dropped: u64) -> bool {
         self.binding.on_full != OnFull::Backpressure && dropped > 0
+    }
+
+    /// Whether a message arrived at `topic` twice, in a world in which the store fails and a process dies.
+    fn repeats_after_store_failure(&self, topic: &str, number: Option<u64>) -> bool {
+        let dies = self
+            .plan
+            .has(|it| matches!(it, Trouble::Kill | Trouble::PowerCut(_)));
+        let broker = &self.around.brokers[self.binding.host];
+        dies && self.plan.has(Trouble::affects_the_store)
+            && broker.with_record(|record| {
+                let arrivals = record.arrivals.iter();
+                let same = arrivals.filter(|it| it.topic == topic && it.number == number);
+                same.count() > 1
+            })
     }
 
     /// Whether the destination has lost its retained messages in a restart, and the bridge could not

@@ -266,11 +266,17 @@ impl TwoWayJudge<'_> {
     /// Whether a restore had fetched a message when the writer published at `written`. The other broker has
     /// `sent` that message at these times.
     fn was_fetched_before(&self, written: Instant, sent: &[Instant]) -> bool {
-        // After a real loss, an earlier restore may still wait in the queue.
-        let is_after_a_loss = |at: &&Instant| self.writer.emptied().any(|emptied| emptied <= **at);
+        // After a real loss, an earlier restore may still wait in the queue. It waits in memory while the
+        // store fails.
+        let may_wait = |at: &&Instant| {
+            self.writer.emptied().any(|emptied| emptied <= **at)
+                || self
+                    .faults_at(**at, Duration::ZERO)
+                    .any(Trouble::affects_the_store)
+        };
         let is_held_up =
             |it: &Trouble| it.silences(SOURCE) || it.silences(CLOUD) || it.affects_the_store();
-        let mut fetches = sent.iter().filter(is_after_a_loss).chain(sent.last());
+        let mut fetches = sent.iter().filter(may_wait).chain(sent.last());
         fetches.any(|at| {
             *at <= written + RESTORE_DELAY || self.faults_at(*at, Duration::ZERO).any(is_held_up)
         })
