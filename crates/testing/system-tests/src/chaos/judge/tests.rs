@@ -475,6 +475,16 @@ fn an_outage_has_to_be_reported_and_a_slow_recovery_announced() {
 }
 
 #[test]
+fn an_outage_behind_a_silent_line_has_to_be_reported_once_the_pause_ends() {
+    let is_unreported = |plan: &str| failures(plan, |_| {}).contains(&Anomaly::Unreported);
+    let (silence, outage) = ("at 1s for 0s half-open cloud", "at 2s for 20s cut cloud");
+    let (long, short) = ("at 0s for 22s pause bridge", "at 0s for 3s pause bridge");
+    assert!(!is_unreported(&format!("{long}\n{silence}\n{outage}")));
+    assert!(is_unreported(&format!("{short}\n{silence}\n{outage}")));
+    assert!(is_unreported(&format!("{long}\n{outage}")));
+}
+
+#[test]
 fn a_message_that_is_published_and_delivered_during_a_pause_is_a_failure() {
     let paused = |until, resumed| {
         move |history: &mut RunHistory| {

@@ -81,7 +81,7 @@ pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judg
         .filter(|fault| fault.kind.is_outage() && !fault.node.is_bridge());
     for outage in outages {
         // With two bridges, one report is enough. So each of them has to be running.
-        let from = outage.start + REPORT + plan.short_slack();
+        let from = noticeable_from(outage, history) + REPORT + plan.short_slack();
         let until = from + Duration::from_secs(3);
         let away = |fault: &TimedFault| {
             (fault.node.is_bridge() || fault.node == Node::Database && fault != outage)
@@ -103,6 +103,20 @@ pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judg
                 format_args!("no condition for `{outage}`"),
             );
         }
+    }
+}
+
+/// From when the bridge can notice `outage`. A silent line does not tell that its destination is gone,
+/// and a paused binding sends nothing that could stay unanswered. The pause is the condition until it ends.
+fn noticeable_from(outage: &TimedFault, history: &RunHistory) -> Duration {
+    let mut earlier = history.faults.iter().filter(|it| it.start <= outage.start);
+    let pause = earlier
+        .clone()
+        .find(|it| it.kind == FaultKind::Pause && outage.start < it.end);
+    let is_silent = earlier.any(|it| it.kind == FaultKind::HalfOpen && it.node == outage.node);
+    match pause {
+        Some(pause) if is_silent && outage.node == Node::Cloud => pause.end,
+        _ => outage.start,
     }
 }
 
