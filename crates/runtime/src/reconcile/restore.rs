@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use bridge_core::{
     Clock, DeliveryStore, FetchPurpose, LinkState, Name, RetainedError, RetainedRequest,
-    RetainedUsage, Sink, Source, SourceState, Timestamp, TopicFilter,
+    RetainedUsage, Sink, Source, SourceState, StoreError, Timestamp, TopicFilter,
 };
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
@@ -98,7 +98,7 @@ impl Restorer {
                 if self.clock.monotonic().saturating_sub(latest) > MAX_DAMPING * 2 {
                     in_a_row = 0;
                 }
-                adoptions = self.adoptions_on_way_back();
+                adoptions = self.adoptions_on_way_back().filter(|_| !is_first);
                 let restore = async {
                     if let Some(doublings) = in_a_row.checked_sub(UNDAMPED_RESTORES) {
                         sleep(Duration::from_secs(1 << doublings.min(10)).min(MAX_DAMPING)).await;
@@ -115,7 +115,7 @@ impl Restorer {
                 must_write_finished = true;
                 continue;
             }
-            if must_write_finished && self.flush().await {
+            if must_write_finished && self.flush().await == Some(Ok(())) {
                 must_write_finished = self.record.write(RestoreStage::Finished).await.is_err();
             }
             // Both a change of the link and the end of the interval lead to the next check.
@@ -166,16 +166,21 @@ impl Restorer {
         }
     }
 
-    /// Returns whether the queued messages would now survive a crash.
-    async fn flush(&self) -> bool {
+    /// Makes the queued messages durable. Returns `None` if the store does not answer in time.
+    async fn flush(&self) -> Option<Result<(), StoreError>> {
         let topology = self.topology.current();
         // All bindings have the same store.
         let Some(binding) = topology.bindings.values().next() else {
-            return true;
+            return Some(Ok(()));
         };
+        timeout(RECORD_RETRY, binding.store.flush()).await.ok()
+    }
+
+    /// A full disk holds up no fetch, because the records of retained topics have a reserve.
+    async fn store_answers(&self) -> bool {
         matches!(
-            timeout(RECORD_RETRY, binding.store.flush()).await,
-            Ok(Ok(()))
+            self.flush().await,
+            Some(Ok(()) | Err(StoreError::Full { .. }))
         )
     }
 
@@ -309,6 +314,9 @@ impl Restorer {
     async fn until_source_is_up_to_date(&self) -> bool {
         let (mut subscribed, mut has_logged, mut had_backlog) = (None, false, false);
         loop {
+            // A fetch waits for a store that does not answer. Its messages would be old by then.
+            let is_due = subscribed.is_some_and(|(until, _)| self.clock.monotonic() >= until);
+            let may_fetch = is_due && self.store_answers().await;
             let topology = self.topology.current();
             let (now, wall) = (self.clock.monotonic(), self.clock.wall());
             let back = self.way_back(&topology);
@@ -323,7 +331,7 @@ impl Restorer {
                 // Also wait for later messages if they are delayed, for example by an outage of the
                 // source. They may be newer retained messages too.
                 let is_late = |at: Timestamp| at < received || at.after(OWN_VALUES_TIME) < wall;
-                if now >= until && !self.sends_back(&topology, is_late) {
+                if may_fetch && !self.sends_back(&topology, is_late) {
                     return had_backlog;
                 }
                 if now >= until + LONG_WAIT && !std::mem::replace(&mut has_logged, true) {

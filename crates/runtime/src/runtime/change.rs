@@ -137,7 +137,7 @@ impl Runtime {
     pub fn read_again(&self) {
         let topology = self.overview.topology.current();
         for binding in topology.bindings.values().chain(&topology.removed) {
-            binding.read_again();
+            binding.read_after_adoption();
         }
     }
 

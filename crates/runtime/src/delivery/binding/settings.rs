@@ -74,6 +74,13 @@ impl RunningBinding {
         true
     }
 
+    /// This replica has taken over the queues of another one, or of an earlier process.
+    pub(crate) fn read_after_adoption(&self) {
+        let has_messages = self.usage().waiting() > 0;
+        (self.adoptions).fetch_add(has_messages.into(), Ordering::Relaxed);
+        self.read_again();
+    }
+
     /// Lets the binding read its queue again from the beginning.
     pub(crate) fn read_again(&self) {
         let mut lane = self.lane();
@@ -94,10 +101,7 @@ impl RunningBinding {
         if has_deferred {
             return self.read_again();
         }
-        let usage = self.usage();
-        self.lane().rewind(&usage);
-        self.adoptions
-            .fetch_add((usage.waiting() > 0).into(), Ordering::Relaxed);
+        self.lane().rewind(&self.usage());
         self.wake.notify_one();
     }
 
