@@ -1988,6 +1988,13 @@ components:
       - in_progress
       - held_dead_letters
       properties:
+        arrives:
+          type:
+          - string
+          - "null"
+          description: |-
+            `exactly once`, `at least once` or `at most once`. If the route asks for QoS 2 and cannot have it,
+            `, because` and the reason follow.
         binding:
           type: string
           description: The name of the binding.
@@ -3201,6 +3208,13 @@ components:
             - in_progress
             - held_dead_letters
             properties:
+              arrives:
+                type:
+                - string
+                - "null"
+                description: |-
+                  `exactly once`, `at least once` or `at most once`. If the route asks for QoS 2 and cannot have it,
+                  `, because` and the reason follow.
               binding:
                 type: string
                 description: The name of the binding.

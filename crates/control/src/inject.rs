@@ -69,6 +69,7 @@ impl Control {
             id: shared.new_id(),
             cause: None,
             original: None,
+            exchange: None,
             stage: if has_steps {
                 MessageStage::BeforeSteps
             } else {

@@ -23,6 +23,7 @@ pub mod codec;
 mod entry_id;
 pub mod escape;
 mod event_time;
+mod exchanges;
 mod id;
 mod json;
 mod memory;
@@ -43,6 +44,7 @@ mod source;
 mod state;
 mod step;
 mod store;
+mod store_error;
 mod template;
 mod topic;
 mod user_properties;
@@ -54,6 +56,10 @@ pub use bytes::Bytes;
 pub use clock::{Clock, ClockJumps, ManualClock, SystemClock, Timestamp, process_task};
 pub use entry_id::{EntryId, InvalidEntryId};
 pub use event_time::{EventTime, InvalidEventTime, decimal_to_nanos};
+pub use exchanges::session::{OpenExchanges, SessionExchanges};
+pub use exchanges::{
+    ChangeNumber, EntryKey, Exchanges, QueueDigest, SaveProgress, SentStage, SourceExchange,
+};
 pub use id::{
     BindingKey, InvalidMessageId, InvalidName, MessageId, MessageIds, Name, QueueId, Seq,
 };
@@ -92,9 +98,10 @@ pub use store::selector::DeadLetterSelector;
 pub use store::{
     BoxFuture, DeadLetterInfo, DeferInfo, DeliveryStore, MessageStage, Move, MoveResult,
     OriginalRef, Placement, PutTarget, Quantity, QueueOwnership, ReadFrom, ReadLimit,
-    RedriveOrigin, RetainedStore, Store, StoreError, StoreFuture, StoreResources, StoreRoom,
-    StoreUsage, StoredEntry, StoredMessage, View,
+    RedriveOrigin, RetainedStore, Store, StoreFuture, StoreResources, StoreRoom, StoreUsage,
+    StoredEntry, StoredMessage, View,
 };
+pub use store_error::StoreError;
 pub use template::{
     InvalidTemplate, RenderError, Template, TemplateContext, TemplateProblem, TemplateValue,
     TopicShape,

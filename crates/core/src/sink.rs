@@ -8,9 +8,9 @@ use std::future::poll_fn;
 use std::time::Duration;
 
 use crate::{
-    AckPacket, Answers, BindingKey, BoxFuture, InvalidTemplate, Message, Outage, PluginSettings,
-    QoS, Quantity, Reason, ReasonCode, ReconnectOutcome, Refusal, Reply, Template, TemplateValue,
-    Topic,
+    AckPacket, Answers, BindingKey, BoxFuture, EntryKey, InvalidTemplate, Message, Outage,
+    PluginSettings, QoS, Quantity, Reason, ReasonCode, ReconnectOutcome, Refusal, Reply, Template,
+    TemplateValue, Topic,
 };
 
 /// A session that publishes messages to a broker, or to another system.
@@ -182,6 +182,9 @@ pub struct Outgoing {
     /// The time until the message expires, by its own interval or by `queue.max_age`. A sink in which it
     /// has waited longer may answer [`Unanswered::Recalled`].
     pub expires_in: Option<Duration>,
+    /// Set for a stored message of QoS 2. A sink whose [`Exchanges`](crate::Exchanges) know this entry continues
+    /// its exchange, so that the message arrives once (I39).
+    pub entry: Option<EntryKey>,
 }
 
 /// Which messages a message has to follow, and with which ones it may share a batch.
@@ -280,6 +283,7 @@ impl From<Message> for Outgoing {
             settings: PluginSettings::default(),
             parameters: Vec::new(),
             dispatch: None,
+            entry: None,
             expires_in: None,
         }
     }

@@ -5,7 +5,7 @@ use std::fmt;
 
 use crate::{
     BoxFuture, Message, Outage, QoS, ReadLimit, Receipt, ReconnectOutcome, RetainedError,
-    RetainedReplay, RetainedRequest, Timestamp, Topic, TopicFilter,
+    RetainedReplay, RetainedRequest, SourceExchange, Timestamp, Topic, TopicFilter,
 };
 
 /// A session that receives messages from a broker.
@@ -257,6 +257,8 @@ pub struct Delivery {
     pub redelivered: bool,
     /// Set if the broker is known to have sent this retained message because the bridge subscribed.
     pub replay: Option<RetainedReplay>,
+    /// Set for a message of QoS 2, if the store keeps the exchanges of this source (I39).
+    pub exchange: Option<SourceExchange>,
     /// Acknowledges the message.
     pub acknowledge: Receipt,
 }

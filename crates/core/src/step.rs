@@ -50,6 +50,11 @@ pub trait Step: Send + Sync + fmt::Debug {
         Durability::Volatile
     }
 
+    /// Whether it may make several messages of one.
+    fn splits(&self) -> bool {
+        false
+    }
+
     /// Whether it may correct a result, by emitting another one with the same time. The results of such a step
     /// are sent only when its state is on disk, so that a crash takes back nothing that a destination has got.
     fn revises_results(&self) -> bool {

@@ -10,8 +10,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::{
-    BindingKey, DeadLetterSelector, EventTime, Message, MessageId, Name, Reason, RetainedRecords,
-    Seq, StepId, Timestamp, Topic,
+    BindingKey, DeadLetterSelector, EventTime, Exchanges, Message, MessageId, Name, Reason,
+    RetainedRecords, Seq, SourceExchange, StepId, StoreError, Timestamp, Topic,
 };
 
 /// A future behind a pointer, so that the contracts can be used as trait objects.
@@ -22,7 +22,7 @@ pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 pub type StoreFuture<T> = BoxFuture<'static, Result<T, StoreError>>;
 
 /// What delivery needs of a store, which keeps the messages of each binding: its queue, its deferred
-/// messages and its dead letters. The three methods with a default are optional.
+/// messages and its dead letters. The methods with a default are optional.
 ///
 /// ```text
 ///              put                settle
@@ -89,6 +89,12 @@ pub trait DeliveryStore: Send + Sync + fmt::Debug {
     /// The records of the retained topics, for a store that keeps them.
     fn retained_store(&self) -> &dyn RetainedStore {
         &()
+    }
+
+    /// The unfinished QoS 2 exchanges, for a store that keeps them. It writes a
+    /// [`StoredMessage::exchange`] atomically with its message (I39).
+    fn exchanges(&self) -> Option<&Arc<Exchanges>> {
+        None
     }
 
     /// Who may send the messages, for a store that replicas share.
@@ -241,6 +247,9 @@ pub struct StoredMessage {
     pub original: Option<Arc<OriginalRef>>,
     /// What still has to happen before a binding may send the message.
     pub stage: MessageStage,
+    /// Set if the source has sent it with QoS 2, and a repeat must not be stored again. A message that is read
+    /// from the store has none.
+    pub exchange: Option<SourceExchange>,
     /// The session that received the message.
     pub session: Name,
     /// When the message arrived; its expiry interval starts here.
@@ -397,6 +406,7 @@ impl StoredMessage {
             id,
             cause: None,
             original: None,
+            exchange: None,
             stage: MessageStage::Ready,
             session,
             received,
@@ -637,63 +647,6 @@ pub struct Quantity {
     pub entries: u64,
     /// Their size by [`Message::size`], and by [`DeadLetterInfo::size`] for dead letters.
     pub bytes: u64,
-}
-
-/// Why a store could not do something. A failed request has had no effect and may be repeated.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum StoreError {
-    /// The disk is full. The bridge stops reading from the sources until there is space again
-    /// (I14).
-    #[error("the disk under {place} is full; free some space")]
-    Full {
-        /// The data folder.
-        place: String,
-    },
-    /// An earlier put for the same binding failed, and [`DeliveryStore::resume`] has not been called yet.
-    #[error("an earlier message for this binding could not be stored")]
-    Behind,
-    /// The operating system failed.
-    #[error("cannot {action} {place}: {error}")]
-    Io {
-        /// What the store tried to do: `write`, `sync`, `read`.
-        action: &'static str,
-        /// The file or folder.
-        place: String,
-        /// The error text of the operating system.
-        error: String,
-    },
-    /// The data on disk differs from what was written.
-    #[error("entry {seq} in {place} is damaged and cannot be read")]
-    Damaged {
-        /// The entry.
-        seq: Seq,
-        /// The file.
-        place: String,
-    },
-    /// The message is larger than the store accepts.
-    #[error("the message has {size} bytes, but the store accepts at most {maximum}")]
-    TooLarge {
-        /// Its size in bytes.
-        size: u64,
-        /// The limit of the store in bytes.
-        maximum: u64,
-    },
-    /// The disk or the database does not answer.
-    #[error("the store has not answered for {after:?}")]
-    Unanswered {
-        /// How long the store has waited.
-        after: Duration,
-    },
-    /// The store has been closed.
-    #[error("the store is closed")]
-    Closed,
-}
-
-impl StoreError {
-    /// Whether the same request may succeed later without a change to the message.
-    pub const fn is_transient(&self) -> bool {
-        !matches!(self, Self::Damaged { .. } | Self::TooLarge { .. })
-    }
 }
 
 impl StoreUsage {

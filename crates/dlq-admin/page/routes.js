@@ -224,7 +224,7 @@ export function routes(filter) {
 		keyed(
 			body,
 			isOpen(route) ? [facts, ...route.bindings] : [],
-			(item) => ('key' in item ? item.key : `${item.binding} ${item.session} ${item.topic}`),
+			(item) => ('key' in item ? item.key : `${item.binding} ${item.session} ${item.topic} ${item.arrives}`),
 			(item) => ('key' in item ? makeFacts(route) : makeBinding(item, said)),
 			(element, item) => !('key' in item) && showBinding(element, item, route, model),
 		);
@@ -319,6 +319,7 @@ function makeBinding(binding, said) {
 			binding.binding,
 			' ',
 			h('span', { class: 'ends' }, `→ ${binding.session} `, h('code', {}, visible(binding.topic))),
+			binding.arrives && h('span', { class: 'muted' }, ` · ${binding.arrives}`),
 			h('span', { class: 'steps muted' }),
 		),
 		h('td', { class: 'state' }),

@@ -162,6 +162,8 @@ pub struct BridgeInfo {
     pub version: &'static str,
     /// Its routes, in the order of the configuration.
     pub routes: Vec<RouteSpec>,
+    /// How often the messages of each binding arrive, in words.
+    pub promises: BTreeMap<BindingKey, String>,
     /// Its sessions.
     pub sessions: Vec<SessionSummary>,
 }

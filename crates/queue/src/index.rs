@@ -155,6 +155,11 @@ impl JournalIndex {
         slot.map_or_else(|| "".into(), |slot| slot.name.clone())
     }
 
+    /// The key of the binding with this slot.
+    pub(crate) fn key(&self, id: SlotId) -> Option<&BindingKey> {
+        self.slots.get(id.0).map(|binding| &binding.key)
+    }
+
     pub(crate) fn keys(&self) -> impl Iterator<Item = (SlotId, &BindingKey)> {
         let numbered = self.slots.iter().enumerate();
         numbered.map(|(number, slot)| (SlotId(number), &slot.key))

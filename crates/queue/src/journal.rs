@@ -7,10 +7,10 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, DeadLetterSelector, DeliveryStore, MessageId, Move, MoveResult, Name, Placement,
-    PutTarget, Quantity, ReadFrom, ReadLimit, Reason, RetainedKey, RetainedRecords, RetainedStore,
-    Seq, Store, StoreError, StoreFuture, StoreResources, StoreUsage, StoredEntry, StoredMessage,
-    Timestamp, Topic, View,
+    BindingKey, DeadLetterSelector, DeliveryStore, Exchanges, MessageId, Move, MoveResult, Name,
+    Placement, PutTarget, Quantity, ReadFrom, ReadLimit, Reason, RetainedKey, RetainedRecords,
+    RetainedStore, Seq, Store, StoreError, StoreFuture, StoreResources, StoreUsage, StoredEntry,
+    StoredMessage, Timestamp, Topic, View,
 };
 use futures_channel::oneshot;
 use parking_lot::Mutex;
@@ -339,9 +339,15 @@ impl DeliveryStore for Journal {
     fn settle(&self, binding: &BindingKey, done: &[Seq]) {
         let mut guard = self.shared.lock();
         let state = &mut *guard;
-        let Some(slot) = state.index.slot_of(binding) else {
-            return;
-        };
+        let slot = state.index.slot_of(binding);
+        // No record follows for an entry of another queue.
+        let unknown = done.iter().map(|seq| seq.get());
+        let unknown =
+            unknown.filter(|seq| slot.and_then(|it| state.index.view_of(it, *seq)).is_none());
+        self.shared
+            .exchanges
+            .mark_removed(binding, unknown.map(|seq| seq..=seq));
+        let Some(slot) = slot else { return };
         let before = state.settles;
         for seq in done {
             let seq = seq.get();
@@ -366,7 +372,12 @@ impl DeliveryStore for Journal {
     fn apply(&self, change: Move) -> StoreFuture<MoveResult> {
         let (binding, seq, change) = match change {
             Move::Defer { binding, seq, info } => (binding, seq, MoveKind::Defer(info)),
-            Move::DeadLetter { binding, seq, info } => (binding, seq, MoveKind::DeadLetter(info)),
+            Move::DeadLetter { binding, seq, info } => {
+                self.shared
+                    .exchanges
+                    .mark_removed(&binding, [seq.get()..=seq.get()]);
+                (binding, seq, MoveKind::DeadLetter(info))
+            }
             Move::Redrive { binding, seq, id } => (binding, seq, MoveKind::Redrive(id)),
             Move::Delete { binding, seq } => (binding, seq, MoveKind::Delete),
         };
@@ -419,6 +430,10 @@ impl DeliveryStore for Journal {
 
     fn retained_store(&self) -> &dyn RetainedStore {
         self
+    }
+
+    fn exchanges(&self) -> Option<&Arc<Exchanges>> {
+        Some(&self.shared.exchanges)
     }
 
     fn resources(&self) -> &dyn StoreResources {

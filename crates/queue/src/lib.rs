@@ -27,6 +27,7 @@
 //!     id: MessageId::new(Timestamp::default(), [0; 10]),
 //!     cause: None,
 //!     original: None,
+//!     exchange: None,
 //!     stage: MessageStage::Ready,
 //!     session: Name::parse("plant")?,
 //!     received: Timestamp::default(),

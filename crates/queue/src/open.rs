@@ -66,7 +66,13 @@ pub(crate) fn open(
         })
         .transpose()?;
     let opened = RecoveredJournal {
-        shared: Arc::new(JournalShared::new(found.index, disk, layout, options)),
+        shared: Arc::new(JournalShared::new(
+            found.index,
+            found.exchanges,
+            disk,
+            layout,
+            options,
+        )),
         active,
         next_seq: found.next_seq,
         is_outdated: found.is_outdated,

@@ -10,8 +10,8 @@ use std::thread::{self, Thread};
 use std::time::Duration;
 
 use bridge_core::{
-    DeadLetterInfo, DeferInfo, MessageId, MoveResult, Name, Placement, Quantity, RetainedRecords,
-    Seq, StoreError, StoredMessage, Timestamp,
+    DeadLetterInfo, DeferInfo, Exchanges, MessageId, MoveResult, Name, Placement, Quantity,
+    QueueDigest, RetainedRecords, Seq, StoreError, StoredMessage, Timestamp, View,
 };
 use futures_channel::oneshot;
 use parking_lot::{Mutex, MutexGuard};
@@ -20,8 +20,8 @@ use crate::disk::{FileSystem, FolderLayout};
 use crate::index::{JournalIndex, SlotId};
 use crate::options::JournalOptions;
 
-/// The pause before settles are written again after a failure.
-const SETTLE_RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The pause before settles and the changes of exchanges are written again after a failure.
+pub(crate) const SETTLE_RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The writer and the reader free their buffers after this time without work.
 pub(crate) const IDLE_AFTER: Duration = Duration::from_secs(1);
 
@@ -157,6 +157,7 @@ pub(crate) struct JournalShared {
     pub(crate) on_full: OnceLock<Waker>,
     /// See [`crate::Journal::call_when_idle`].
     pub(crate) on_idle: OnceLock<fn()>,
+    pub(crate) exchanges: Arc<Exchanges>,
     pub(crate) retained: Arc<RetainedRecords>,
     /// The end of the last entry in the file of these records, if that file can be continued.
     pub(crate) retained_end: Option<u64>,
@@ -168,12 +169,22 @@ pub(crate) struct JournalShared {
 impl JournalShared {
     pub(crate) fn new(
         index: JournalIndex,
+        exchanges: Exchanges,
         disk: Arc<dyn FileSystem>,
         layout: FolderLayout,
         options: JournalOptions,
     ) -> Self {
         let retained = Arc::new(RetainedRecords::new(options.retained_records));
+        let slots = index.keys().map(|(slot, key)| (QueueDigest::of(key), slot));
+        let slots: BTreeMap<_, _> = slots.collect();
+        exchanges.finish_loading(|entry| {
+            let view = slots
+                .get(&entry.queue)
+                .and_then(|slot| index.view_of(*slot, entry.seq.get()));
+            matches!(view, Some(View::Queue | View::Deferred))
+        });
         Self {
+            exchanges: Arc::new(exchanges),
             retained_end: retained::load(&*disk, &layout, &retained),
             retained,
             state: Mutex::new(JournalState {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-use bridge_core::{Clock as _, StoreError, SystemClock};
+use bridge_core::{ChangeNumber, Clock as _, StoreError, SystemClock};
 use tracing::error;
 
 use crate::disk::reserve::SpaceReserve;
@@ -16,7 +16,9 @@ use crate::index::space::JournalBudget;
 use crate::options::JournalOptions;
 use crate::read::fetch::FrameFetcher;
 use crate::shared::retained::RetainedFile;
-use crate::shared::{DelayedPuts, IDLE_AFTER, JournalShared, JournalWaker, Settles, WriteRequest};
+use crate::shared::{
+    DelayedPuts, IDLE_AFTER, JournalShared, JournalWaker, SETTLE_RETRY_DELAY, Settles, WriteRequest,
+};
 use crate::write::active::{ActiveSegment, AppendResult};
 use crate::write::background::BackgroundWork;
 use crate::write::batch::WriteBatch;
@@ -35,6 +37,9 @@ pub(crate) mod pipeline;
 
 /// A buffer that has grown beyond this size for one large message is dropped.
 const MAX_POOLED_BUFFER: usize = 8 << 20;
+
+/// On a full disk, each packet of a QoS 2 exchange waits this long for the next attempt to write.
+const FULL_RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// When the next call of the writer is due.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -68,6 +73,10 @@ pub(crate) struct JournalWriter {
     pub(crate) compaction: Compaction,
     background: BackgroundWork,
     retained: RetainedFile,
+    /// The latest change of the exchanges that a batch in the pipeline has.
+    pub(crate) exchanges_drafted: ChangeNumber,
+    /// After a failure, the changes of the exchanges alone cause no write before this time.
+    exchanges_retry_at: Duration,
     pub(crate) fetcher: FrameFetcher,
     /// The start of this turn, by a monotonic clock.
     pub(crate) now: Duration,
@@ -103,10 +112,13 @@ impl JournalWriter {
             shared.options.reserve_bytes,
         );
         let waker = Arc::new(JournalWaker(Arc::downgrade(&shared)));
+        shared.exchanges.attach(waker.clone().into(), false);
         shared.retained.attach(waker.into(), false);
         shared.retained.mark_loaded();
         let mut writer = Self {
             retained: RetainedFile::open(&shared),
+            exchanges_drafted: ChangeNumber::default(),
+            exchanges_retry_at: Duration::ZERO,
             fetcher: FrameFetcher::new(shared.disk.clone(), shared.layout.clone()),
             options: shared.options,
             budget: None,
@@ -187,8 +199,8 @@ impl JournalWriter {
         NextWake::Now
     }
 
-    /// Takes the new requests. Returns whether the journal is closing, and whether the settles are
-    /// due.
+    /// Takes the new requests. Returns whether the journal is closing, and whether the settles or
+    /// the changes of the exchanges are due.
     fn take_requests(&mut self) -> (bool, bool) {
         let mut state = self.shared.lock();
         if let Some(budget) = state.index.space.budget()
@@ -201,7 +213,8 @@ impl JournalWriter {
         let closing = state.closing;
         let is_due = |at: Duration| closing || at <= self.now;
         let settles = state.settles_due_at(&self.options, self.now);
-        let settles_due = settles.is_some_and(is_due);
+        let exchanges_due = self.exchanges_due_at().is_some_and(|at| at <= self.now);
+        let settles_due = settles.is_some_and(is_due) || exchanges_due;
         if settles_due || state.delayed_until(self.now).is_none_or(is_due) {
             state.delayed = DelayedPuts::default();
             self.work.append(&mut state.requests);
@@ -215,8 +228,33 @@ impl JournalWriter {
         let mut state = self.shared.lock();
         let settles = state.settles_due_at(&self.options, self.now);
         let puts = state.delayed_until(self.now);
-        let others = [puts, self.compaction.due_at(), self.retained.due_at];
+        let others = [
+            puts,
+            self.compaction.due_at(),
+            self.retained.due_at,
+            self.exchanges_due_at(),
+        ];
         others.into_iter().flatten().chain(settles).min()
+    }
+
+    fn exchanges_due_at(&self) -> Option<Duration> {
+        (self.shared.exchanges.has_unsaved()).then_some(self.exchanges_retry_at)
+    }
+
+    /// Answers the requests that could not be written, and keeps the rest for a later attempt.
+    fn give_up(&mut self, (requests, settles, error): FailedWrite) {
+        self.return_settles(settles, requests.is_empty());
+        self.fail(requests, &error);
+        self.shared.exchanges.mark_failed(&error);
+        if self.shared.exchanges.has_unsaved() {
+            let is_full = matches!(error, StoreError::Full { .. });
+            self.exchanges_retry_at = self.now
+                + if is_full {
+                    FULL_RETRY_DELAY
+                } else {
+                    SETTLE_RETRY_DELAY
+                };
+        }
     }
 
     /// Handles a failed write. On a full disk, requests that help to drain it are written with the
@@ -227,18 +265,16 @@ impl JournalWriter {
             Err(failed) => failed,
         };
         if !matches!(error, StoreError::Full { .. }) {
-            self.return_settles(settles, requests.is_empty());
-            return self.fail(requests, &error);
+            return self.give_up((requests, settles, error));
         }
         let (refused, rest) = split(requests);
         self.fail(refused, &error);
-        if rest.is_empty() && settles.is_empty() {
+        if rest.is_empty() && settles.is_empty() && !self.shared.exchanges.has_unsaved() {
             return;
         }
         self.reserve.release();
-        if let Err((requests, settles, error)) = self.write_now(rest, settles) {
-            self.return_settles(settles, requests.is_empty());
-            self.fail(requests, &error);
+        if let Err(failed) = self.write_now(rest, settles) {
+            self.give_up(failed);
         }
     }
 

@@ -32,6 +32,7 @@ use self::steps::{StepArrival, StepDebt};
 use crate::RouteSpec;
 use crate::delivery::binding;
 use crate::delivery::binding::RunningBinding;
+use crate::delivery::lane::Lane;
 use crate::memory::{ENTRY_OVERHEAD, RuntimeMemory};
 use crate::settlement::window::{SyncDelay, WindowTracker};
 use crate::settlement::{self, SettlementToken, Urgency};
@@ -49,6 +50,9 @@ const MIN_MESSAGE_PARTS: u32 = 16;
 
 /// How often a substitute looks whether the queues have room again.
 const ROOM_CHECK_INTERVAL: Duration = Duration::from_millis(100);
+
+/// How often a repeated message looks whether its first copy is stored.
+const STORING_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The most that is taken from a source at once. A message counts once for each of its bindings.
 const MAX_RUN: ReadLimit = ReadLimit {
@@ -334,6 +338,9 @@ impl Intake {
             }
 
             // 4. Give it to its bindings.
+            if delivery.redelivered && delivery.exchange.is_some() {
+                unless(&mut stopped, self.until_first_copy_is_stored(&delivery)).await?;
+            }
             let routes = self.loaded_routes(stopped.as_mut()).await?;
             self.route(&routes, delivery, share, &mut taken.bundle, &mut state);
 
@@ -345,6 +352,18 @@ impl Intake {
                 self.source.take_ready(&mut taken.run, limit);
                 taken.run_length = taken.run.len();
             }
+        }
+    }
+
+    /// Waits until no binding is storing an earlier copy of this message. Only then is it known which bindings
+    /// need it (I39).
+    async fn until_first_copy_is_stored(&self, repeat: &Delivery) {
+        let is_storing = |exchange| {
+            let bindings = self.router.routes().bindings_for(&repeat.message.topic);
+            bindings.iter().any(|it| it.lock().is_storing(exchange))
+        };
+        while repeat.exchange.is_some_and(is_storing) {
+            tokio::time::sleep(STORING_CHECK_INTERVAL).await;
         }
     }
 
@@ -487,12 +506,12 @@ impl Intake {
     fn urgency(
         &self,
         state: &mut IntakeState,
-        id: MessageId,
-        message: &Message,
+        stored: &StoredMessage,
         to: &[Arc<RunningBinding>],
     ) -> Urgency {
-        let is_short = self.is_short_of_memory();
-        let is_urgent = || is_short || to.iter().any(|binding| binding.lock().waits_for_sync());
+        let (is_short, id, message) = (self.is_short_of_memory(), stored.id, &stored.message);
+        let waits = |lane: &Lane| lane.waits_for_sync() || lane.awaits_own_sync(stored);
+        let is_urgent = || is_short || to.iter().any(|binding| waits(&binding.lock()));
         let (source, time) = (state.source_window, (&self.clock, state.now.monotonic));
         let (urgency, delay) = state
             .window
@@ -511,7 +530,7 @@ impl Intake {
     fn take(
         &self,
         routes: &RouteTable,
-        mut delivery: Delivery,
+        delivery: Delivery,
         mut bindings: Vec<Arc<RunningBinding>>,
         mut share: OwnedSemaphorePermit,
         state: &mut IntakeState,
@@ -545,21 +564,30 @@ impl Intake {
             None => StepArrivalKind::First,
         };
         let archived_as = routes.archived_as(&bindings, kind);
-        let urgency = self.urgency(state, id, &delivery.message, &bindings);
+        let (session, received) = (self.session.clone(), delivery.received);
+        let mut stored = StoredMessage::new(id, session, received, delivery.message);
+        stored.exchange = delivery.exchange;
+        let urgency = self.urgency(state, &stored, &bindings);
+        if let Some(exchange) = delivery.exchange.filter(|_| delivery.redelivered) {
+            // Steps with a durable state need the repeat, because a crash may have lost their changes.
+            let has_state = |it: &Arc<RunningBinding>| {
+                routes
+                    .steps_of(it)
+                    .is_some_and(|steps| steps.route.state.is_some())
+            };
+            bindings.retain(|it| has_state(it) || !it.lock().has_stored(exchange));
+        }
         if let Some(replay) = &delivery.replay {
-            delivery.message.qos = replay.qos;
+            stored.message.qos = replay.qos;
             if routes.keep_receivers(replay, &mut bindings) {
                 self.metrics.replays_skipped.inc();
             }
         }
-        routes.clear_outdated_retain_flag(&mut delivery, &bindings);
-        if !bindings.is_empty() && (delivery.message.retain || routes.retains_always) {
-            delivery.received = state
-                .order
-                .stamp(&delivery.message.topic, delivery.received);
+        routes.clear_outdated_retain_flag(&mut stored.message, &bindings);
+        if !bindings.is_empty() && (stored.message.retain || routes.retains_always) {
+            stored.received = state.order.stamp(&stored.message.topic, received);
         }
-        let (session, received) = (self.session.clone(), delivery.received);
-        let stored = Arc::new(StoredMessage::new(id, session, received, delivery.message));
+        let stored = Arc::new(stored);
         if let Some(since) = delivery.replay.as_ref().and_then(|it| it.written_since) {
             routes.keep_writers(since, &stored, &mut bindings);
             self.metrics

@@ -149,6 +149,8 @@ struct StatusMemory {
     trends: BTreeMap<BindingKey, BindingTrend>,
     /// For how long each destination has given no verdict.
     answers: BTreeMap<Name, StallWatch>,
+    /// For how long QoS 2 exchanges have waited for the store.
+    exchanges: StallWatch,
     /// The queues without a binding that the metrics have shown.
     unbound: BTreeSet<BindingKey>,
 }
@@ -347,6 +349,8 @@ impl StatusReader {
                 let trend = memory.trends.entry(key.clone()).or_default();
                 (&spec.queue, usage, trend.arrival_rate(lane, now.monotonic))
             }));
+        let saves = self.store.exchanges.progress();
+        (memory.exchanges).update(saves.is_awaited, saves.saved, now.monotonic);
         let mut symptoms = Vec::new();
         let lanes = bindings
             .iter()
@@ -381,6 +385,10 @@ impl StatusReader {
                     .get(&spec.sink)
                     .map_or(Duration::ZERO, |answers| answers.lasts(now.monotonic)),
                 may_send: self.store.queue_ownership().may_send(&key),
+                exchanges: (
+                    memory.exchanges.lasts(now.monotonic),
+                    saves.failure.as_ref(),
+                ),
                 queued_bytes,
                 now,
             };

@@ -208,6 +208,8 @@ impl StepRun {
         let message = |(index, payload): (usize, &Payload)| {
             let mut stored = original.clone();
             stored.stage = MessageStage::Ready;
+            // If only the first parts were stored, the repeat of the source has to bring the others.
+            stored.exchange.take_if(|_| self.payloads.len() > 1);
             stored.original = stored.original.or_else(|| self.original.clone());
             if payload.time != stored.own_time()
                 && let Some(original) = &mut stored.original

@@ -425,12 +425,14 @@ pub fn describe(config: &Config) -> BridgeInfo {
             is_exclusive: config.is_exclusive(name),
         }
     });
+    let promises = crate::Promise::of_all(config).map(|(key, it)| (key, it.to_string()));
     BridgeInfo {
         bridge: config.bridge_id.clone(),
         replica: config.replica.clone(),
         has_shared_queue: config.shared_queue().is_some(),
         version: env!("CARGO_PKG_VERSION"),
         routes: config.routes.clone(),
+        promises: promises.collect(),
         sessions: sessions.collect(),
     }
 }

@@ -12,8 +12,8 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use bridge_core::{
-    Clock, FilterTrie, Name, Permit, RetainedRecords, Sink, Source, StateStore, Subscription,
-    TopicFilter,
+    Clock, Exchanges, FilterTrie, Name, Permit, RetainedRecords, SessionExchanges, Sink, Source,
+    StateStore, Subscription, TopicFilter,
 };
 use bridge_runtime::{EventHub, ReplayPolicy, RouteSpec, Runtime, subscriptions_of};
 use bridge_transport_kit::{
@@ -26,6 +26,7 @@ use tokio::time::timeout;
 use self::client_ids::AfterClientIds;
 use crate::config::Config;
 use crate::events::EventSession;
+use crate::promise::keeps_exchanges;
 
 /// How long a reload waits for a broker to answer to changed subscriptions.
 const SUBSCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -41,6 +42,8 @@ pub(crate) struct Sessions {
     pub(crate) lease_state: Option<Arc<dyn StateStore>>,
     /// The records of the retained topics.
     pub(crate) retained: Arc<RetainedRecords>,
+    /// The unfinished QoS 2 exchanges, if the store keeps them.
+    pub(crate) exchanges: Option<Arc<Exchanges>>,
     /// The permit that exclusive sessions need before they connect.
     pub(crate) exclusive_permit: Option<Arc<dyn Permit>>,
     /// Whether the latest attempt to record the client ids in a shared store has failed.
@@ -97,7 +100,13 @@ impl Sessions {
         publishing: Option<&Arc<dyn Permit>>,
     ) {
         for (name, session) in &config.sessions {
-            let (usage, permit) = (session_use(config, name), self.permit(config, name));
+            let (mut usage, permit) = (session_use(config, name), self.permit(config, name));
+            let exchanges = self
+                .exchanges
+                .clone()
+                .filter(|_| keeps_exchanges(config, name));
+            let id = config.session_ids.get(name).unwrap_or(name);
+            usage.exchanges = exchanges.map(|all| SessionExchanges::new(all, id));
             if usage.roles.source && !self.readers.contains_key(name) {
                 let (mut own, other) = match self.lease_state.clone() {
                     Some(lease) if config.is_exclusive(name) => (lease, Some(self.state.clone())),
@@ -204,6 +213,7 @@ pub fn session_use(config: &Config, name: &Name) -> SessionUse {
     SessionUse {
         roles: roles(config, name),
         wanted: wanted(config, name),
+        exchanges: None,
     }
 }
 
@@ -222,6 +232,7 @@ pub(crate) fn keeps(old: &Config, new: &Config, name: &Name, side: Side) -> bool
     match (used(old), used(new)) {
         (Some((before, usage)), Some((after, new_usage))) => {
             old.is_exclusive(name) == new.is_exclusive(name)
+                && keeps_exchanges(old, name) == keeps_exchanges(new, name)
                 && before.keeps(side, &usage, (&*after, &new_usage))
         }
         (before, after) => before.is_none() && after.is_none(),

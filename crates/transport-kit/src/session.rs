@@ -169,6 +169,8 @@ pub struct SessionUse {
     pub roles: Roles,
     /// The subscriptions; none unless the session is read from.
     pub wanted: DesiredSubscriptions,
+    /// Where the store keeps the QoS 2 exchanges, if a binding with this session delivers exactly once.
+    pub exchanges: Option<bridge_core::SessionExchanges>,
 }
 
 /// The facts about a session, without secrets.
@@ -197,6 +199,8 @@ pub struct SessionInfo {
     pub keeps_messages: bool,
     /// Whether messages have a QoS and a retain flag.
     pub has_qos: bool,
+    /// Why messages of QoS 2 cannot arrive exactly once with this session, as the words behind its name.
+    pub exactly_once_obstacle: Option<&'static str>,
     /// The preset and the declared limits that apply: fields with their values.
     pub limits: Vec<(&'static str, String)>,
     /// The PEM file with the certificate of the session, if [`SessionStats`] does not say when it

@@ -53,6 +53,14 @@ impl Session for SessionConfig {
             group: None,
             keeps_messages: false,
             has_qos: true,
+            exactly_once_obstacle: if self.kind == SessionKind::Ephemeral {
+                Some("is ephemeral")
+            } else if self.connections > 1 {
+                Some("has several `connections`")
+            } else {
+                (self.limits.highest_qos() < bridge_core::QoS::ExactlyOnce)
+                    .then_some("is declared to have no QoS 2")
+            },
             limits: self.limit_fields(),
         }
     }
@@ -72,7 +80,8 @@ impl Session for SessionConfig {
         permit: Option<Arc<dyn Permit>>,
         state: SessionState,
     ) -> Option<Arc<dyn SessionReader>> {
-        let (config, wanted) = (reader_config(self, usage.roles), usage.wanted.clone());
+        let (mut config, wanted) = (reader_config(self, usage.roles), usage.wanted.clone());
+        config.exchanges.clone_from(&usage.exchanges);
         let tuning = ReaderTuning::default();
         let reader = MqttReader::start_with_state(config, wanted, clock, tuning, permit, state);
         Some(Arc::new(reader))
@@ -109,7 +118,8 @@ impl Session for SessionConfig {
         if self.connections > 1 {
             return Some(Arc::new(WriterPool::start(self, &clock, permit.as_ref())));
         }
-        let config = self.clone();
+        let mut config = self.clone();
+        config.exchanges.clone_from(&usage.exchanges);
         let identity = if usage.roles.source {
             WriterIdentity::PublisherClientId
         } else {

@@ -86,6 +86,8 @@ pub struct SessionConfig {
     pub restore_retained: bool,
     /// How often the broker saves its retained messages, if it does not save each one at once.
     pub save_interval: Option<Duration>,
+    /// Where the store keeps the QoS 2 exchanges of this session; `None` if they end with the process.
+    pub exchanges: Option<bridge_core::SessionExchanges>,
     /// The cloud service whose values are already filled into the other fields, if any.
     pub preset: Option<Preset>,
     /// The limits that the broker does not announce.
@@ -140,6 +142,7 @@ impl SessionConfig {
             retain_unavailable: RetainUnavailable::default(),
             restore_retained: true,
             save_interval: None,
+            exchanges: None,
             preset: None,
             limits: SessionLimits::default(),
             values_file: None,

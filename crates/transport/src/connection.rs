@@ -353,6 +353,9 @@ impl<R: MessageHandler> MqttConnection<R> {
             return Poll::Pending;
         }
         for _ in 0..MAX_POLL_ROUNDS {
+            if self.config.exchanges.is_some() {
+                self.line.send_saved(cx);
+            }
             let (written, read) = (self.write(cx), self.read(cx));
             let result = match (written, read) {
                 (_, Err(disconnect_reason)) => Err(disconnect_reason),

@@ -5,7 +5,8 @@
 //! message that ends the connection is not repeated automatically, and no answer is delayed by an
 //! outage. There is one exception: a QoS 2 exchange that has reached its PUBREL is finished on the
 //! next connection, because the broker already has the message. If the caller publishes this
-//! message again, it gets the answer of that exchange.
+//! message again, it gets the answer of that exchange. With [`SessionConfig::exchanges`], the exchanges of
+//! stored messages outlast the process too.
 
 mod dependent;
 mod packet;

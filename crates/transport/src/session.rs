@@ -13,12 +13,13 @@ pub(crate) mod lifecycle;
 pub(crate) mod reconnect;
 pub(crate) mod task;
 
-use std::future::pending;
+use std::future::{pending, poll_fn};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::Poll;
 use std::time::Duration;
 
-use bridge_core::{Clock, ConnectionLimits, Permit, ReasonCode};
+use bridge_core::{Clock, ConnectionLimits, Permit, ReasonCode, SessionExchanges};
 use bridge_mqtt::ConnAck;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
@@ -144,6 +145,8 @@ pub(crate) struct MqttSession {
     /// since.
     last_broker: Option<Endpoint>,
     closes: CloseHistory,
+    /// The stored QoS 2 exchanges, as the latest connection has used them.
+    exchanges: Option<SessionExchanges>,
 }
 
 impl MqttSession {
@@ -165,6 +168,7 @@ impl MqttSession {
                 Arc::clone(&clock),
             ),
             connector: BrokerConnector::new(Arc::clone(&config), role, clock, counters),
+            exchanges: config.exchanges.clone(),
             config,
             line,
             lifecycle,
@@ -228,6 +232,7 @@ impl MqttSession {
         side: &S,
     ) -> Result<(MqttConnection<S::Receive>, ConnAckInfo), DisconnectReason> {
         side.ready().await;
+        self.load_exchanges(<S::Receive>::READS).await;
         let limiter = &self.line.limiter;
         limiter.connect_turn().await;
         if let Some(birth) = self.lifecycle.status().and_then(StatusPublisher::birth) {
@@ -244,6 +249,23 @@ impl MqttSession {
             status: self.lifecycle.status(),
         };
         MqttConnection::open(&self.line, opening, &mut self.connector, side.receive()).await
+    }
+
+    /// Waits until the store has the QoS 2 exchanges of the session, and gives them to the client.
+    async fn load_exchanges(&mut self, reads: bool) {
+        let Some(exchanges) = self.exchanges.clone() else {
+            return;
+        };
+        let peer = format!(
+            "{} {}",
+            self.connector.endpoint(),
+            self.lifecycle.client_id()
+        );
+        let exchanges = Some(exchanges.connecting(&peer).await);
+        let publishes = !reads || self.config.publisher_client_id.is_none();
+        let [received, sent] = [reads, publishes].map(|uses| exchanges.clone().filter(|_| uses));
+        (self.line).with_client(|client, _| client.use_exchanges(received, sent));
+        self.exchanges = exchanges;
     }
 
     /// Uses a connection until it has ended.
@@ -265,6 +287,7 @@ impl MqttSession {
             lifecycle,
             connector,
             closes,
+            exchanges,
             ..
         } = self;
         if closes.has_closes() {
@@ -321,8 +344,14 @@ impl MqttSession {
                 renewal = due => renewal,
             }
         };
+        let unloaded = poll_fn(|cx| {
+            exchanges
+                .as_ref()
+                .map_or(Poll::Pending, |it| it.poll_unloaded(cx))
+        });
         let closing = async {
             tokio::select! {
+                () = only_when_woken(unloaded) => CloseReason::Reconnect,
                 close_reason = working => close_reason,
                 () = reporting => CloseReason::Closing,
                 () = pass.revoked() => CloseReason::SteppingDown,
@@ -396,6 +425,7 @@ impl MqttSession {
         }
         if disconnect_reason.is_takeover() {
             self.gate.on_takeover();
+            self.line.with_client(|client, _| client.taken_over());
         }
         let uptime = self.lifecycle.uptime();
         let cause = self.closes.explain(disconnect_reason, &facts, uptime);

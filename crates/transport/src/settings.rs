@@ -322,6 +322,7 @@ fn read_session(
         retain_unavailable: fields.on_retain_unavailable,
         restore_retained: fields.restore_retained,
         save_interval: fields.save_interval,
+        exchanges: None,
         preset: fields.preset,
         limits: fields.limits,
         values_file: Some(bridge.data_dir.join("sessions").join(values_file)),

@@ -217,7 +217,9 @@ fn scenario<Plan: FromStr<Err = ScenarioError>>(path: &Path) -> Result<(String, 
 /// The requirements of a profile beside Mosquitto.
 const fn servers(profile: Profile) -> &'static [&'static str] {
     match profile {
-        Profile::Replicas | Profile::MeterReplicas | Profile::Postgres => &["PostgreSQL"],
+        Profile::Replicas | Profile::MeterReplicas | Profile::Qos2Replicas | Profile::Postgres => {
+            &["PostgreSQL"]
+        }
         Profile::Http => &["nginx"],
         Profile::Kafka => &["Python", "Python clients", "Apache Kafka"],
         Profile::Redis => &["Redis"],

@@ -109,6 +109,7 @@ fn read<T>(
             has_shared_queue: false,
             version: env!("CARGO_PKG_VERSION"),
             routes: Vec::new(),
+            promises: [].into(),
             sessions: Vec::new(),
         },
     };

@@ -3,6 +3,7 @@
 mod budgets;
 mod connect;
 mod limits;
+mod promises;
 mod two_way;
 
 use std::process::ExitCode;
@@ -46,6 +47,7 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
             answer.insert("notes".to_owned(), vec![note].into());
         }
         if let Some(config) = &config {
+            answer.insert("promises".to_owned(), promises::to_json(config));
             answer.insert("budgets".to_owned(), budgets::to_json(config)?);
         }
         let sessions = config.map(|config| identities::to_json(&config.identities));
@@ -78,10 +80,11 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
             passed => format!(", tests {passed}"),
         };
         output::print(format!(
-            "{ok}: {}: sessions {sessions}, routes {routes}, bindings {bindings}{tests}\n{}{}{}",
+            "{ok}: {}: sessions {sessions}, routes {routes}, bindings {bindings}{tests}\n{}{}{}{}",
             report.file(),
             identities::render(&config.identities),
             limits::render(&config),
+            promises::render(&config),
             budgets::render(&config)
         ))?;
         if let Some(note) = two_way::note(&config) {

@@ -18,6 +18,7 @@ use bridge_runtime::{
     BindingSpec, CatchUpOrder, DeliveryMode, KeepPolicy, OnDeadLettersFull, OnExpired, OnFull,
     RetainPolicy, RouteSpec,
 };
+use bridge_service::Promise;
 use bridge_service::{Config, session_use};
 use bridge_transport_kit::SessionInfo;
 use clap::Args;
@@ -267,6 +268,8 @@ impl<'a> Explanation<'a> {
                         window => format!("up to {window} in flight"),
                     },
                 );
+                let promise = Promise::of(self.config, route, binding);
+                let _ = writeln!(out, "      arrives {promise}");
                 for (name, value) in parameters {
                     let _ = writeln!(out, "      {name}: {}", output::escape(value));
                 }
@@ -365,6 +368,7 @@ impl<'a> Explanation<'a> {
                         "problem": topic.as_ref().err(),
                         "further": further.iter().map(|it| json!({ "topic": it.as_ref().ok().map(Topic::as_str), "problem": it.as_ref().err() })).collect::<Value>(),
                         "qos": binding.qos.map_or(json!("keep"), |qos| json!(qos as u8)),
+                        "arrives": Promise::of(self.config, route, binding).to_string(),
                         "retain": match binding.retain {
                             RetainPolicy::Keep => "keep",
                             RetainPolicy::Always => "always",

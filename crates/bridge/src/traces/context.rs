@@ -116,6 +116,7 @@ mod tests {
             id: MessageId::new(received, [7; 10]),
             cause: None,
             original: None,
+            exchange: None,
             stage: MessageStage::Ready,
             session: Name::parse("plant").unwrap(),
             received,

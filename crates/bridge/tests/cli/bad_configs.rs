@@ -93,7 +93,10 @@ fn refused<T: AsRef<[u8]>>(cases: impl IntoIterator<Item = (&'static str, T)>) -
 fn the_good_configuration_is_good() {
     let (said, satisfied) = check(GOOD.as_bytes());
     assert!(satisfied, "{said}");
-    insta::assert_snapshot!(said, @"ok: bridge.yaml: sessions 2, routes 1, bindings 1");
+    insta::assert_snapshot!(said, @r"
+    ok: bridge.yaml: sessions 2, routes 1, bindings 1
+        at least once: telemetry/cloud
+    ");
 }
 
 #[test]

@@ -100,6 +100,9 @@ fn check_prints_text_for_people() {
     exit status 0
     --- stdout
     ok: bridge.yaml: sessions 2, routes 3, bindings 4
+        at least once: telemetry/cloud, commands/plant
+        at most once: telemetry/levels
+        exactly once: alarms/cloud
     ");
 }
 
@@ -116,6 +119,40 @@ fn check_shows_the_budgets_and_the_outage_that_they_cover() {
     let line =
         "budgets: memory 128.0 MiB, disk 100.0 MiB (0 B used), enough for an outage of 27m 21s";
     assert!(answer.contains(line), "{answer}");
+}
+
+#[test]
+fn i39_check_says_what_each_binding_promises_and_why_not_more() {
+    let folder = folder_with(
+        "bridge: { id: shop }
+data_dir: /var/lib/mqtt-bridge
+sessions:
+  shop: { url: 'mqtt://shop', client_id: a }
+  office: { url: 'mqtt://office', client_id: b }
+  screen: { url: 'mqtt://screen', client_id: c, session_mode: ephemeral }
+routes:
+  orders:
+    from: { session: shop, topics: ['orders/#'], qos: 2 }
+    bindings:
+      office: { session: office }
+      screen: { session: screen }
+      copy: { session: office, add_prefix: copy/, qos: 1 }
+      ticker: { session: screen, add_prefix: ticker/, qos: 0 }
+  readings:
+    from: { session: shop, topics: ['readings/#'], qos: 1 }
+    bindings: { office: { session: office } }
+",
+    );
+    let said = said(&bridge(folder.path(), &["check"]));
+    for line in [
+        "exactly once: orders/office",
+        "at least once, because the session `screen` is ephemeral: orders/screen",
+        "at least once, because the binding has a lower `qos`: orders/copy",
+        "at most once: orders/ticker",
+        "at least once: readings/office",
+    ] {
+        assert!(said.contains(&format!("    {line}\n")), "{line}: {said}");
+    }
 }
 
 #[test]

@@ -27,6 +27,7 @@ fn stored(number: u64, topic: &str, payload: &[u8]) -> StoredMessage {
         id: id(number),
         cause: None,
         original: None,
+        exchange: None,
         stage: MessageStage::Ready,
         session: Name::parse("plant").unwrap(),
         received: Timestamp::from_millis(NOON + number),

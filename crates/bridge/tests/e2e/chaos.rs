@@ -70,6 +70,7 @@ fn check_each(mut plans: Vec<(String, ChaosPlan)>, check: fn(&str, &ChaosPlan) -
         (Profile::Http, cfg!(feature = "http")),
         (Profile::MeterReplicas, cfg!(feature = "postgres")),
         (Profile::Postgres, cfg!(feature = "postgres")),
+        (Profile::Qos2Replicas, cfg!(feature = "postgres")),
         (Profile::Redis, cfg!(feature = "redis")),
         (Profile::Replicas, cfg!(feature = "postgres")),
         (Profile::Kafka, cfg!(feature = "kafka")),
@@ -111,6 +112,7 @@ scenarios_of_the_gate! {
     i11_a_queue_is_sent_after_a_silent_connection,
     i14_a_full_disk_makes_the_source_wait_and_loses_nothing,
     i24_the_ledger_balances_through_refusals_cuts_restarts_and_kills,
+    i39_qos_2_arrives_once_through_cuts_stops_and_kills,
 }
 
 #[test]

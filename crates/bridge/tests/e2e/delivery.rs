@@ -3,6 +3,7 @@
 mod backpressure;
 mod bundles;
 mod content;
+mod exactly_once;
 mod fan_out;
 mod restart;
 mod shutdown;

@@ -46,6 +46,7 @@ async fn fill(fixture: &Controlled, bindings: usize, count: u64) {
                     id: MessageId::new(Timestamp::from_millis(number), rand::random()),
                     cause: None,
                     original: None,
+                    exchange: None,
                     stage: MessageStage::Ready,
                     session: name("source"),
                     received: Timestamp::from_millis(number),

@@ -46,6 +46,7 @@ async fn filled(fixture: &Controlled, count: u64) -> Vec<Known> {
             id: MessageId::new(at, rand::random()),
             cause: None,
             original: None,
+            exchange: None,
             stage: MessageStage::Ready,
             session: name("source"),
             received: Timestamp::from_millis(number),

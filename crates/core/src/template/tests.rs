@@ -15,6 +15,7 @@ fn message(topic: &str, payload: impl Into<Bytes>) -> StoredMessage {
         id: MessageId::from_bytes([0x11; 16]),
         cause: None,
         original: None,
+        exchange: None,
         stage: MessageStage::Ready,
         session: name("plant"),
         received: Timestamp::from_millis(1_700_000_000_123),

@@ -260,7 +260,7 @@ pub(crate) async fn give_up(
         }
         EntryOutcome::BeingSent => refused(
             ProblemKind::BeingSent,
-            &"the message is being sent right now; search again to see what became of it",
+            &"the message is being sent right now, or its QoS 2 exchange has begun; search again to see what became of it",
         ),
         EntryOutcome::DeadLettersFull => refused(
             ProblemKind::QueueFull,

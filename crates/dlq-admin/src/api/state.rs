@@ -442,6 +442,7 @@ fn view(
         session: spec.sink.to_string(),
         topic: spec.topic.as_str().to_owned(),
         qos: spec.qos.map(|qos: QoS| qos as u8),
+        arrives: app.bridge.described().promises.get(&binding.key).cloned(),
         state: stopped_by
             .map_or(binding.state, ConditionType::as_str)
             .to_owned(),

@@ -242,6 +242,10 @@ pub struct BindingView {
     /// The QoS to publish with; absent if messages keep their own.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub qos: Option<u8>,
+    /// `exactly once`, `at least once` or `at most once`. If the route asks for QoS 2 and cannot have it,
+    /// `, because` and the reason follow.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub arrives: Option<String>,
     /// `live`, `replaying`, `blocked`, `link_down`, `overloaded`, `recalling` or `paused`. In place of
     /// the first two, the type of a critical condition that affects the binding.
     pub state: String,

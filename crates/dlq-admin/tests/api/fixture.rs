@@ -296,6 +296,7 @@ impl Fixture {
                 has_shared_queue: false,
                 version: "0.0.0",
                 routes: vec![route],
+                promises: [].into(),
                 sessions: std::iter::once(facts("plant", true))
                     .chain(sessions)
                     .collect(),

@@ -166,6 +166,9 @@ pub struct TransactionBatch {
     /// The changed records of retained topics. The database [merges](bridge_core::RetainedRecord::merged)
     /// them with its own.
     pub retained: UnsavedRecords,
+    /// All unfinished QoS 2 exchanges of the owner after this batch, if they have changed: see
+    /// [`Exchanges::snapshot`](bridge_core::Exchanges::snapshot).
+    pub exchanges: Option<Vec<u8>>,
     /// Entries that go to another replica.
     pub transfer: Option<BacklogTransfer>,
     /// The new note of the owner.
@@ -278,6 +281,8 @@ pub struct OpenedQueues {
     pub kept: Vec<KeptEntry>,
     /// Whether the adoption has moved only a page of kept messages, and has to be repeated.
     pub has_more: bool,
+    /// The latest [`TransactionBatch::exchanges`]. An adoption has none.
+    pub exchanges: Vec<u8>,
 }
 
 /// A kept message in the queue or among the deferred ones.

@@ -24,7 +24,7 @@ use bridge_postgres::{
     ConnectError, Connection, Connector, PostgresSettings, Prepare, QueryPool, SqlParameter, cause,
 };
 use futures_util::TryStreamExt as _;
-use futures_util::future::{join, try_join4, try_join5};
+use futures_util::future::{join, try_join5};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tokio_postgres::error::SqlState;
@@ -742,8 +742,9 @@ impl QueueDatabase for PostgresDatabase {
                 );
                 let note = changes::note(&connection, owner, batch.note.as_ref());
                 let transfer = changes::transfer(&connection, batch.transfer.as_ref());
+                let exchanges = changes::exchanges(&connection, owner, batch.exchanges.as_deref());
                 let (((), (), redriven, deleted, ()), ..) =
-                    try_join4(work, retained, note, transfer).await?;
+                    try_join5(work, retained, note, transfer, exchanges).await?;
                 Ok(CommitResult { redriven, deleted })
             },
         ))
@@ -1049,7 +1050,7 @@ impl PostgresDatabase {
                  ON CONFLICT (name) DO UPDATE \
                     SET bridge = excluded.bridge, replica = excluded.replica, \
                         token = excluded.token \
-                  WHERE own.token <= excluded.token RETURNING batch",
+                  WHERE own.token <= excluded.token RETURNING batch, coalesce(exchanges, '')",
                 &[
                     (&owner.name, Type::TEXT),
                     (&owner.bridge, Type::TEXT),
@@ -1074,6 +1075,7 @@ impl PostgresDatabase {
                 blocks,
                 kept,
                 has_more: false,
+                exchanges: one(&rows, 1)?.unwrap_or_default(),
             },
             count,
         )))

@@ -14,9 +14,11 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use bridge_core::codec::DecodeError;
 use bridge_core::{
-    BindingKey, Move, MoveResult, Placement, PutTarget, ReadLimit, RecordSequence, RetainedRecords,
-    Seq, StoreError, StoreUsage, StoredMessage, Timestamp, View,
+    BindingKey, ChangeNumber, Exchanges, Move, MoveResult, Placement, PutTarget, QueueDigest,
+    ReadLimit, RecordSequence, RetainedRecords, Seq, StoreError, StoreUsage, StoredMessage,
+    Timestamp, View,
 };
 use futures_channel::oneshot;
 
@@ -118,6 +120,8 @@ pub(crate) struct PendingBatch {
     /// It only makes room, and fails if one of its messages cannot be read.
     pub(crate) only_compacts: bool,
     transfer: Option<PendingTransfer>,
+    /// The latest change of the exchanges that the batch has.
+    exchanges_through: ChangeNumber,
 }
 
 /// The answer to a request when its batch is durable.
@@ -143,6 +147,7 @@ pub(crate) struct QueueState {
     highest_adopted: u64,
     /// The `since` for the next query of retained messages: see [`RetainedUpdates::next`].
     unknown_retained: Option<u64>,
+    pub(crate) exchanges: Arc<Exchanges>,
     pub(crate) retained: Arc<RetainedRecords>,
     /// Whether this store writes the changed records also if it has nothing else to write.
     pub(crate) writes_retained: bool,
@@ -194,6 +199,10 @@ impl QueueState {
     }
 
     pub(crate) fn submit(&mut self, request: StoreRequest) {
+        if let StoreRequest::Move(Move::DeadLetter { binding, seq, .. }, _) = &request {
+            self.exchanges
+                .mark_removed(binding, [seq.get()..=seq.get()]);
+        }
         self.requests.push_back(request);
     }
 
@@ -207,6 +216,11 @@ impl QueueState {
 
     /// Removes entries that have left the queue. Returns whether the writer has to be woken.
     pub(crate) fn settle(&mut self, binding: &BindingKey, done: &[Seq]) -> bool {
+        // No batch follows for an entry of another queue.
+        let unknown = done.iter().map(|seq| seq.get());
+        let unknown = unknown.filter(|number| self.place(binding, *number).is_none());
+        self.exchanges
+            .mark_removed(binding, unknown.map(|it| it..=it));
         let Some(slot) = self.slots.get_mut(binding) else {
             return false;
         };
@@ -230,6 +244,21 @@ impl QueueState {
         self.limit_shares(binding);
         // Otherwise it wakes by itself after `SETTLE_DELAY`.
         any && self.settled_since.is_none()
+    }
+
+    /// Takes the exchanges that the database has, after the entries of the queues.
+    pub(crate) fn load_exchanges(&self, bytes: &[u8]) -> Result<(), DecodeError> {
+        let loaded = self.exchanges.load(bytes);
+        let slots = self
+            .slots
+            .iter()
+            .map(|(key, slot)| (QueueDigest::of(key), slot));
+        let slots: BTreeMap<_, _> = slots.collect();
+        self.exchanges.finish_loading(|entry| {
+            let slot = slots.get(&entry.queue);
+            slot.is_some_and(|slot| slot.find(entry.seq.get()).is_some())
+        });
+        loaded
     }
 
     /// The argument for the next query of the latest retained messages.
@@ -346,7 +375,11 @@ impl QueueState {
         if self.has_unwritten() && !(closing && self.disk_is_full && self.leaves_nothing()) {
             let since = *self.settled_since.get_or_insert(now);
             let due = since + SETTLE_DELAY;
-            return if due <= now || closing || self.retained.is_awaited() {
+            return if due <= now
+                || closing
+                || self.retained.is_awaited()
+                || self.exchanges.has_unsaved()
+            {
                 WriterStep::Commit(self.draft())
             } else {
                 WriterStep::Idle(Some(due))
@@ -390,6 +423,7 @@ impl QueueState {
     fn has_unwritten(&self) -> bool {
         let mut slots = self.slots.values();
         self.group.is_note_due
+            || self.exchanges.has_unsaved()
             || (self.writes_retained && self.retained.has_unsaved())
             || slots.any(|slot| !slot.settled.is_empty() || !slot.settled_kept.is_empty())
     }
@@ -500,7 +534,28 @@ impl QueueState {
                 draft.requests.push((request, outcome));
             }
         }
+        self.draft_exchanges(&mut draft);
         draft
+    }
+
+    /// Adds the exchanges to a batch, if they have changed or its messages change them.
+    fn draft_exchanges(&self, draft: &mut PendingBatch) {
+        let mut stored = Vec::new();
+        for (request, outcome) in &draft.requests {
+            if let (StoreRequest::Put(put), RequestOutcome::Put(_)) = (request, outcome)
+                && let Some(exchange) = put.message.exchange
+                && self.exchanges.begin_storing(exchange)
+            {
+                for to in &put.to {
+                    exchange.encode_stored(QueueDigest::of(&to.binding), &mut stored);
+                }
+            }
+        }
+        if self.exchanges.has_unsaved() || !stored.is_empty() {
+            let (snapshot, through) = self.exchanges.snapshot();
+            (draft.batch.exchanges, draft.exchanges_through) =
+                (Some([snapshot, stored].concat()), through);
+        }
     }
 
     /// Adds the next request to the batch. Returns `None` if it needs a number and there is none.
@@ -568,9 +623,18 @@ impl QueueState {
             batch,
             requests,
             transfer,
+            exchanges_through,
             ..
         } = draft;
         self.batch = batch.number;
+        for done in &batch.done {
+            self.exchanges
+                .mark_removed(&done.binding, [done.first..=done.last]);
+        }
+        for (binding, number) in &batch.done_kept {
+            self.exchanges.mark_removed(binding, [*number..=*number]);
+        }
+        self.exchanges.mark_saved(exchanges_through);
         if let Some(transfer) = transfer {
             self.end_transfer(transfer, Ok(()));
         }
@@ -692,6 +756,10 @@ impl QueueState {
             kept: false,
         };
         for PutTarget { binding, placement } in &put.to {
+            if let Some(exchange) = put.message.exchange {
+                self.exchanges
+                    .mark_stored(exchange, QueueDigest::of(binding));
+            }
             let slot = self.slots.entry(binding.clone()).or_default();
             self.indexed_entries += match placement {
                 Placement::Queue => {
@@ -713,6 +781,7 @@ impl QueueState {
     pub(crate) fn fail(&mut self, draft: PendingBatch, error: &StoreError) {
         (self.moves_in_flight, self.compaction_in_flight) = (false, false);
         self.disk_is_full = matches!(error, StoreError::Full { .. });
+        self.exchanges.mark_failed(error);
         if let Some(transfer) = draft.transfer {
             return self.end_transfer(transfer, Err(error.clone()));
         }

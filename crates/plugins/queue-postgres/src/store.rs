@@ -12,10 +12,10 @@ use std::task::Wake;
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, BoxFuture, Clock, DeadLetterSelector, DeliveryStore, Move, MoveResult, Permission,
-    Permit, PutTarget, QueueOwnership, ReadFrom, ReadLimit, RetainedKey, RetainedRecords,
-    RetainedStore, Seq, Store, StoreError, StoreFuture, StoreResources, StoreUsage, StoredEntry,
-    StoredMessage, Timestamp, Topic, View, process_task,
+    BindingKey, BoxFuture, Clock, DeadLetterSelector, DeliveryStore, Exchanges, Move, MoveResult,
+    Permission, Permit, PutTarget, QueueOwnership, ReadFrom, ReadLimit, RetainedKey,
+    RetainedRecords, RetainedStore, Seq, Store, StoreError, StoreFuture, StoreResources,
+    StoreUsage, StoredEntry, StoredMessage, Timestamp, Topic, View, process_task,
 };
 use futures_channel::oneshot;
 use parking_lot::{Mutex, MutexGuard};
@@ -53,6 +53,7 @@ pub enum Ownership {
 pub struct SharedStore {
     shared: Arc<StoreShared>,
     retained: Arc<RetainedRecords>,
+    exchanges: Arc<Exchanges>,
     handle: Handle,
     /// Lets one adoption run at a time.
     adopting: Semaphore,
@@ -98,7 +99,7 @@ impl SharedStore {
     ) -> Self {
         let mut state = QueueState::of_member(owner.replica.clone());
         state.writes_retained = true;
-        let retained = state.retained.clone();
+        let (retained, exchanges) = (state.retained.clone(), state.exchanges.clone());
         let shared = Arc::new(StoreShared {
             state: Mutex::new(state),
             database,
@@ -116,10 +117,13 @@ impl SharedStore {
             closing: watch::Sender::new(false),
             failing: Mutex::default(),
         });
-        retained.attach(Arc::new(WriterWaker(Arc::downgrade(&shared))).into(), true);
+        let waker = Arc::new(WriterWaker(Arc::downgrade(&shared)));
+        exchanges.attach(waker.clone().into(), true);
+        retained.attach(waker.into(), true);
         Self {
             shared,
             retained,
+            exchanges,
             handle: Handle::current(),
             adopting: Semaphore::new(1),
         }
@@ -576,6 +580,10 @@ impl DeliveryStore for SharedStore {
 
     fn retained_store(&self) -> &dyn RetainedStore {
         self
+    }
+
+    fn exchanges(&self) -> Option<&Arc<Exchanges>> {
+        Some(&self.exchanges)
     }
 
     fn queue_ownership(&self) -> &dyn QueueOwnership {

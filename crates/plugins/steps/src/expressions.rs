@@ -84,6 +84,10 @@ impl Split {
 }
 
 impl Step for Split {
+    fn splits(&self) -> bool {
+        true
+    }
+
     fn apply(&self, input: &StepInput<'_>, _: &mut dyn StepState) -> Result<StepOutput, StepError> {
         guard::run(input, || replace(self.0.outputs(input)?))
     }

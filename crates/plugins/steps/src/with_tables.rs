@@ -77,6 +77,10 @@ impl Step for StepWithTables {
         self.step.durability()
     }
 
+    fn splits(&self) -> bool {
+        self.step.splits()
+    }
+
     fn revises_results(&self) -> bool {
         self.step.revises_results()
     }

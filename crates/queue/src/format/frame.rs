@@ -47,6 +47,10 @@ pub(crate) enum RecordKind {
     Retire = 9,
     /// Bytes that a power cut left in place of unacknowledged records.
     Gap = 10,
+    /// Like `Put`, with the QoS 2 exchange in which the source has sent the message.
+    Receive = 11,
+    /// Changes of the unfinished QoS 2 exchanges.
+    Exchanges = 12,
 }
 
 /// Set in the kind of the first frame of a batch.
@@ -54,7 +58,7 @@ pub(crate) const FIRST_OF_BATCH: u8 = 0x80;
 
 impl RecordKind {
     /// All kinds, with their names in the chapter about the format.
-    pub(crate) const ALL: [(Self, &'static str); 10] = [
+    pub(crate) const ALL: [(Self, &'static str); 12] = [
         (Self::Put, "Put"),
         (Self::Settle, "Settle"),
         (Self::Defer, "Defer"),
@@ -65,6 +69,8 @@ impl RecordKind {
         (Self::Segments, "Segments"),
         (Self::Retire, "Retire"),
         (Self::Gap, "Gap"),
+        (Self::Receive, "Receive"),
+        (Self::Exchanges, "Exchanges"),
     ];
 
     /// The kind, without the bit that marks the first frame of a batch.

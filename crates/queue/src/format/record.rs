@@ -6,7 +6,8 @@
 use std::ops::Range;
 
 use bridge_core::{
-    DeadLetterInfo, DeferInfo, Placement, Reason, ReasonCode, Refusal, StoredMessage, Timestamp,
+    DeadLetterInfo, DeferInfo, Placement, Reason, ReasonCode, Refusal, SourceExchange,
+    StoredMessage, Timestamp,
 };
 
 use crate::format::frame::{JournalFrame, RecordKind};
@@ -33,6 +34,7 @@ pub(crate) enum JournalRecord<'a> {
     Put {
         seq: u64,
         places: Vec<(&'a str, Placement)>,
+        exchange: Option<SourceExchange>,
         message: &'a [u8],
     },
     Settle {
@@ -59,8 +61,11 @@ pub(crate) enum JournalRecord<'a> {
         binding: &'a str,
         seq: u64,
     },
-    /// The older segments: for each, its first number and the first number behind it.
-    Segments(Vec<Range<u64>>),
+    /// The older segments: for each, its first number and the first number behind it. And a
+    /// [snapshot](bridge_core::Exchanges::snapshot) of the exchanges.
+    Segments(Vec<Range<u64>>, &'a [u8]),
+    /// [Changes](bridge_core::Exchanges::unsaved) of the exchanges.
+    Exchanges(&'a [u8]),
     /// The first number of each retired segment.
     Retire(Vec<u64>),
     Gap,
@@ -72,10 +77,15 @@ impl<'a> JournalRecord<'a> {
         let mut reader = ByteReader::new(frame.body);
         let record = match frame.kind {
             RecordKind::Gap => return Ok(Self::Gap),
-            RecordKind::Put => Self::decode_put(frame.seq, &mut reader)?,
+            RecordKind::Put => Self::decode_put(frame.seq, None, &mut reader)?,
+            RecordKind::Receive => {
+                let exchange = SourceExchange::decode(&mut reader)?;
+                Self::decode_put(frame.seq, Some(exchange), &mut reader)?
+            }
+            RecordKind::Exchanges => Self::Exchanges(take_rest(&mut reader)?),
             RecordKind::Copy => {
                 let seq = reader.u64()?;
-                Self::decode_put(seq, &mut reader)?
+                Self::decode_put(seq, None, &mut reader)?
             }
             RecordKind::Settle => Self::Settle {
                 binding: binding(&mut reader)?,
@@ -103,7 +113,8 @@ impl<'a> JournalRecord<'a> {
             RecordKind::Segments => {
                 let bounds = decode_seqs(&mut reader)?;
                 let pairs = bounds.chunks_exact(2).filter_map(|pair| pair.first_chunk());
-                Self::Segments(pairs.map(|&[start, end]| start..end).collect())
+                let older = pairs.map(|&[start, end]| start..end).collect();
+                Self::Segments(older, take_rest(&mut reader)?)
             }
             RecordKind::Retire => Self::Retire(decode_seqs(&mut reader)?),
         };
@@ -114,7 +125,11 @@ impl<'a> JournalRecord<'a> {
         }
     }
 
-    fn decode_put(seq: u64, reader: &mut ByteReader<'a>) -> Result<Self, DecodeError> {
+    fn decode_put(
+        seq: u64,
+        exchange: Option<SourceExchange>,
+        reader: &mut ByteReader<'a>,
+    ) -> Result<Self, DecodeError> {
         let count = reader.u16()?;
         let mut entry_locations = Vec::new();
         for _ in 0..count {
@@ -130,6 +145,7 @@ impl<'a> JournalRecord<'a> {
         Ok(Self::Put {
             seq,
             places: entry_locations,
+            exchange,
             message: take_rest(reader)?,
         })
     }

@@ -113,6 +113,7 @@ pub(crate) fn effects(
             seq,
             places,
             message,
+            ..
         } => {
             let MessageHead { received, size } = MessageHead::decode(message)?;
             let entry = IndexEntry {
@@ -193,6 +194,9 @@ pub(crate) fn effects(
             range: one(*seq),
             segment,
         }],
-        JournalRecord::Segments(_) | JournalRecord::Retire(_) | JournalRecord::Gap => Vec::new(),
+        JournalRecord::Segments(..)
+        | JournalRecord::Exchanges(_)
+        | JournalRecord::Retire(_)
+        | JournalRecord::Gap => Vec::new(),
     })
 }

@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use bridge_core::{Exchanges, QueueDigest};
+
 use crate::OpenError;
 use crate::disk::head::HeadFile;
 use crate::disk::{FileSystem, FolderLayout};
@@ -31,6 +33,8 @@ const MAX_SALVAGE_BYTES: usize = 16 << 20;
 #[derive(Debug, Default)]
 pub(crate) struct RecoveryScan {
     pub(crate) index: JournalIndex,
+    /// The exchanges at the end of the latest segment that was read.
+    pub(crate) exchanges: Exchanges,
     /// The number of the next record.
     pub(crate) next_seq: u64,
     pub(crate) records: u64,
@@ -182,7 +186,7 @@ fn newest_list(
                     return;
                 };
                 match JournalRecord::decode(&frame) {
-                    Ok(JournalRecord::Segments(ranges)) => list = Some(ranges),
+                    Ok(JournalRecord::Segments(ranges, _)) => list = Some(ranges),
                     Ok(JournalRecord::Retire(seqs)) => retired.extend(seqs),
                     _ => {}
                 }
@@ -266,6 +270,8 @@ fn read_segment(
     let segments = &mut scan.index.segments;
     let id = segments.add(header.first_seq, header.salt, file_len);
     let path = &file.path;
+    // Each segment begins with all exchanges.
+    scan.exchanges = Exchanges::default();
     // The offset at which the journal may continue to write.
     let mut clean_end = Some(file_len);
     let mut whole = true;
@@ -331,6 +337,7 @@ fn read_segment(
         scan.add_finding(damage.losing(expected, lost, uncertain), remedy);
     }
     for (range, seq, lost) in holes {
+        scan.exchanges.note_gap();
         let torn = bound == SegmentEnd::Open
             && range.start > last_batch
             && !range.is_empty()
@@ -427,8 +434,22 @@ impl RecoveryScan {
             len: u32::try_from(frame.len).map_err(drop)?,
         };
         let record = JournalRecord::decode(frame).map_err(drop)?;
-        if let JournalRecord::Retire(seqs) = &record {
-            self.retired.extend(seqs);
+        match &record {
+            JournalRecord::Retire(seqs) => self.retired.extend(seqs),
+            JournalRecord::Segments(_, bytes) | JournalRecord::Exchanges(bytes) => {
+                self.exchanges.load(bytes).map_err(drop)?;
+            }
+            JournalRecord::Put {
+                exchange: Some(exchange),
+                places,
+                ..
+            } => {
+                for (queue, _) in places {
+                    self.exchanges
+                        .load_stored(*exchange, QueueDigest::of_name(queue));
+                }
+            }
+            _ => {}
         }
         let effects = effects(&mut self.index, frame.seq, location, &record).map_err(drop)?;
         for effect in effects {

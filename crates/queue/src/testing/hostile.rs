@@ -81,6 +81,7 @@ fn probe() -> Arc<StoredMessage> {
         id: MessageId::from_bytes([9; 16]),
         cause: None,
         original: None,
+        exchange: None,
         stage: MessageStage::Ready,
         session: name("probe"),
         received: Timestamp::from_millis(1),

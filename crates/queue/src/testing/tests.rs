@@ -88,6 +88,7 @@ fn message_of(number: u64, payload: Vec<u8>) -> Arc<StoredMessage> {
         id: id(number),
         cause: None,
         original: None,
+        exchange: None,
         stage: MessageStage::Ready,
         session: Name::parse("plant").unwrap(),
         received: Timestamp::from_millis(number),

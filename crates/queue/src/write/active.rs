@@ -48,6 +48,7 @@ pub(crate) struct PreparedSegment {
     header: SegmentHeader,
     /// The list of the older segments in it.
     older: Vec<u64>,
+    exchanges: Vec<u8>,
     len: u64,
 }
 
@@ -67,6 +68,7 @@ impl PreparedSegment {
         layout: &FolderLayout,
         first_seq: u64,
         older: Vec<u64>,
+        exchanges: Vec<u8>,
     ) -> io::Result<Self> {
         let header = SegmentHeader {
             first_seq,
@@ -81,6 +83,7 @@ impl PreparedSegment {
             true,
             |out| {
                 encode_seqs(out, &older);
+                out.extend(&exchanges);
             },
         );
         let path = layout.next();
@@ -98,13 +101,14 @@ impl PreparedSegment {
             file,
             header,
             older,
+            exchanges,
             len: bytes.len() as u64,
         })
     }
 
-    /// Whether this segment fits the current number and the current list of segments.
-    pub(crate) fn is_for(&self, first_seq: u64, older: &[u64]) -> bool {
-        self.header.first_seq == first_seq && self.older == older
+    /// Whether this segment fits the current number, list of segments and exchanges.
+    pub(crate) fn is_for(&self, first_seq: u64, older: &[u64], exchanges: &[u8]) -> bool {
+        self.header.first_seq == first_seq && self.older == older && self.exchanges == exchanges
     }
 
     /// Gives the file the name of a segment, and makes this durable.

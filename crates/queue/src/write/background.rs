@@ -56,10 +56,10 @@ impl JournalWriter {
         let older = self.older_segments();
         let shared = self.shared.clone();
         let (disk, layout) = (&*shared.disk, &shared.layout);
-        let next = self.background.next.take();
-        let begun = match next.filter(|next| next.is_for(first_seq, &older)) {
+        let (next, (exchanges, _)) = (self.background.next.take(), shared.exchanges.snapshot());
+        let begun = match next.filter(|next| next.is_for(first_seq, &older, &exchanges)) {
             Some(next) => Ok(next),
-            None => PreparedSegment::prepare(disk, layout, first_seq, older),
+            None => PreparedSegment::prepare(disk, layout, first_seq, older, exchanges),
         }
         .and_then(|next| next.begin(disk, layout));
         let mut state = shared.lock();
@@ -99,9 +99,9 @@ impl JournalWriter {
         let (disk, layout) = (&*shared.disk, &shared.layout);
         if self.active.is_some() && self.wants_segment() && self.background.tried != self.next_seq {
             self.background.tried = self.next_seq;
-            let older = self.older_segments();
+            let (older, (exchanges, _)) = (self.older_segments(), shared.exchanges.snapshot());
             self.background.next =
-                PreparedSegment::prepare(disk, layout, self.next_seq, older).ok();
+                PreparedSegment::prepare(disk, layout, self.next_seq, older, exchanges).ok();
         } else if let Some(path) = self.background.retired.pop_front() {
             unlink(disk, &path);
         } else if let Some(first_seq) = self.background.not_in_head.take() {

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use bridge_core::StoreError;
+use bridge_core::{ChangeNumber, StoreError};
 
 use crate::read::fetch::FrameFetcher;
 use crate::shared::{JournalShared, JournalState, MoveKind, PutRequest, Settles, WriteRequest};
@@ -90,6 +90,11 @@ impl JournalWriter {
             Err(error) => return Err((requests, settles, error)),
         };
         batch.settle(&self.shared, settles);
+        // An earlier draft with these changes may have failed.
+        self.exchanges_drafted = ChangeNumber::default();
+        batch
+            .draft
+            .exchanges(&self.shared, &mut self.exchanges_drafted);
         for request in requests {
             batch.add(&self.shared, &mut self.fetcher, request);
         }
@@ -136,6 +141,9 @@ impl JournalWriter {
             },
         };
         let batch = stages.open.insert(batch);
+        batch
+            .draft
+            .exchanges(&self.shared, &mut self.exchanges_drafted);
         let (records, bytes) = (batch.requests.len(), batch.draft.bytes.len());
         let waiting = self.work.len();
         let taken = self.take_fitting(records, bytes, DRAFT_CHUNK, WriteRequest::is_independent);

@@ -377,6 +377,7 @@ impl JournalWriter {
                 seq,
                 places,
                 message,
+                ..
             } => {
                 let names: Vec<&str> = places.iter().map(|(name, _)| *name).collect();
                 self.copy_message(draft, location, seq, &names, message);
@@ -430,7 +431,10 @@ impl JournalWriter {
                     },
                 );
             }
-            JournalRecord::Segments(_) | JournalRecord::Retire(_) | JournalRecord::Gap => {}
+            JournalRecord::Segments(..)
+            | JournalRecord::Exchanges(_)
+            | JournalRecord::Retire(_)
+            | JournalRecord::Gap => {}
         }
     }
 

@@ -1,8 +1,9 @@
 //! Completes a batch: applies its effects to the index and answers the callers.
 
-use bridge_core::{Placement, Quantity, StoreError, View};
+use bridge_core::{Placement, Quantity, QueueDigest, StoreError, View};
 use tracing::warn;
 
+use crate::index::effect::IndexChange;
 use crate::index::{EntryView, SlotId};
 use crate::shared::{JournalState, MoveKind, PutRequest, PutSlot, WriteRequest};
 use crate::write::JournalWriter;
@@ -19,16 +20,30 @@ impl JournalWriter {
             ..
         } = batch;
         let mut state = self.shared.lock();
+        let exchanges = &self.shared.exchanges;
         for effect in draft.effects.drain(..) {
+            if let IndexChange::End { slot, range, .. } = &effect
+                && let Some(queue) = state.index.key(*slot)
+            {
+                exchanges.mark_removed(queue, [range.start..=range.end]);
+            }
             effect.apply(&mut state.index);
         }
         for request in &requests {
+            if let WriteRequest::Put(put) = request
+                && let Some(exchange) = put.message.exchange
+            {
+                for place in &put.places {
+                    exchanges.mark_stored(exchange, QueueDigest::of_name(&place.name));
+                }
+            }
             state.done(request);
             if request.takes_space() {
                 state.stats.full = false;
             }
         }
         drop(state);
+        exchanges.mark_saved(draft.exchanges_through);
         for (request, outcome) in requests.drain(..).zip(outcomes.drain(..)) {
             // The caller may have stopped waiting. The request is carried out all the same.
             match (request, outcome) {

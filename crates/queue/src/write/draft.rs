@@ -3,7 +3,7 @@
 
 use std::collections::HashMap;
 
-use bridge_core::{MoveResult, Seq, StoreError, View};
+use bridge_core::{ChangeNumber, MoveResult, Seq, StoreError, View};
 
 use crate::format::frame::{self, RecordKind};
 use crate::format::record::{
@@ -37,6 +37,8 @@ pub(crate) struct BatchBuffer {
     pub(crate) segment: u32,
     /// The start of the draft in the segment.
     pub(crate) base: u64,
+    /// The draft has the changes of the exchanges up to this one, unless an earlier draft has them.
+    pub(crate) exchanges_through: ChangeNumber,
     salt: Salt,
     /// The views of entries that this draft changes, compared to the index.
     moved: HashMap<(SlotId, u64), Option<View>>,
@@ -52,6 +54,7 @@ impl BatchBuffer {
             first_seq: next_seq,
             segment,
             base,
+            exchanges_through: ChangeNumber::default(),
             salt,
             moved: HashMap::new(),
         }
@@ -95,6 +98,16 @@ impl BatchBuffer {
         self.effects.extend(ranges.into_iter().map(end));
     }
 
+    /// Appends the changes of the exchanges behind `drafted`, as one record, and advances `drafted`.
+    pub(crate) fn exchanges(&mut self, shared: &JournalShared, drafted: &mut ChangeNumber) {
+        let changes;
+        (changes, *drafted) = shared.exchanges.unsaved(*drafted);
+        self.exchanges_through = *drafted;
+        if !changes.is_empty() {
+            self.append(RecordKind::Exchanges, |out| out.extend(changes));
+        }
+    }
+
     pub(crate) fn request(
         &mut self,
         shared: &JournalShared,
@@ -102,7 +115,7 @@ impl BatchBuffer {
         request: &WriteRequest,
     ) -> WriteOutcome {
         match request {
-            WriteRequest::Put(put) => WriteOutcome::Put(self.put(put)),
+            WriteRequest::Put(put) => WriteOutcome::Put(self.put(shared, put)),
             WriteRequest::Move {
                 slot, seq, change, ..
             } => WriteOutcome::Moved(self.change(shared, fetcher, *slot, *seq, change)),
@@ -120,8 +133,11 @@ impl BatchBuffer {
         }
     }
 
-    pub(crate) fn put(&mut self, put: &PutRequest) -> Seq {
-        let (seq, location) = self.append(RecordKind::Put, |out| {
+    fn put(&mut self, shared: &JournalShared, put: &PutRequest) -> Seq {
+        let exchange = (put.message.exchange).filter(|it| shared.exchanges.begin_storing(*it));
+        let kind = exchange.map_or(RecordKind::Put, |_| RecordKind::Receive);
+        let (seq, location) = self.append(kind, |out| {
+            exchange.inspect(|it| it.encode(out));
             let places = put.places.iter();
             encode_places(out, places.map(|place| (&*place.name, &place.placement)));
             encode_message(out, &put.message);

@@ -217,7 +217,7 @@ mod tests {
     fn batch(base: u64) -> WriteBatch {
         let (disk, layout) = (SimDisk::default(), FolderLayout::new(Path::new("/data")));
         disk.create_folder(&layout.journal()).unwrap();
-        let next = PreparedSegment::prepare(&disk, &layout, 1, Vec::new()).unwrap();
+        let next = PreparedSegment::prepare(&disk, &layout, 1, Vec::new(), Vec::new()).unwrap();
         let active = next.begin(&disk, &layout).unwrap();
         let draft = BatchBuffer::new(0, active.salt, base, 2, Vec::new());
         WriteBatch::new(draft, active.appender)

@@ -31,6 +31,7 @@ fn message(number: u64) -> Arc<StoredMessage> {
         id: MessageId::new(Timestamp::from_millis(number), random),
         cause: None,
         original: None,
+        exchange: None,
         stage: MessageStage::Ready,
         session: Name::parse("plant").unwrap(),
         received: Timestamp::from_millis(number),

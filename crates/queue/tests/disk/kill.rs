@@ -142,6 +142,7 @@ fn work(folder: &Path, seed: u64) {
                 id: id(number),
                 cause: None,
                 original: None,
+                exchange: None,
                 stage: MessageStage::Ready,
                 session: Name::parse("plant").unwrap(),
                 received: Timestamp::from_millis(number),

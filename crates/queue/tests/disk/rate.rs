@@ -31,6 +31,7 @@ fn rate(size: usize) -> f64 {
         id: MessageId::from_bytes([1; 16]),
         cause: None,
         original: None,
+        exchange: None,
         stage: MessageStage::Ready,
         session: Name::parse("plant").unwrap(),
         received: Timestamp::from_millis(1),

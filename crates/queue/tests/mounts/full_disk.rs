@@ -38,6 +38,7 @@ fn try_put(journal: &Journal, number: u64) -> Result<Seq, StoreError> {
         id: MessageId::new(Timestamp::from_millis(number), [0; 10]),
         cause: None,
         original: None,
+        exchange: None,
         stage: MessageStage::Ready,
         session: Name::parse("plant").unwrap(),
         received: Timestamp::from_millis(number),

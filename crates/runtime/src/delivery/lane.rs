@@ -17,6 +17,7 @@
 
 mod buffering;
 mod config;
+mod exchanges;
 mod lifecycle;
 mod offering;
 mod operator;
@@ -40,8 +41,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    ClockJumps, DeadLetterInfo, DeferInfo, LinkState, Outgoing, Placement, Quantity, ReadLimit,
-    Reason, Seq, StoreUsage, StoredMessage, Timestamp, Topic, View,
+    ClockJumps, DeadLetterInfo, DeferInfo, LinkState, Outgoing, Placement, Quantity, QueueDigest,
+    ReadLimit, Reason, Seq, StoreUsage, StoredMessage, Timestamp, Topic, View,
 };
 use bridge_trail::DropPolicy;
 
@@ -109,6 +110,7 @@ pub(crate) enum LaneEffect {
 /// The messages of one binding that have not settled.
 pub(crate) struct Lane {
     config: Arc<LaneConfig>,
+    queue: QueueDigest,
     session: Arc<SinkSession>,
     time: AgeTracker,
     lifecycle: LaneLifecycle,
@@ -152,6 +154,7 @@ impl Lane {
     ) -> Self {
         Self {
             time,
+            queue: QueueDigest::of(&config.spec.queue_key),
             lifecycle: LaneLifecycle::default(),
             link: LinkTracker::new(),
             memory: MessageMemory::new(&config.memory, session.session()),
@@ -206,6 +209,7 @@ impl Lane {
             self.leave_superseded();
             self.leave_after_reload();
             self.review_newest();
+            self.review_live();
             self.offer_next(offers, usage);
         }
         // Choose a write only when no effect is pending. A pending effect may change the usage of
@@ -245,7 +249,7 @@ impl Lane {
         self.reporter.arrived(&self.time, message);
         self.reporter.steps_succeeded();
         let number = self.entries.next_number();
-        if token.source_waits() {
+        if token.source_waits() || self.config.stores_first(message) {
             self.writes.write_through(number);
         }
         let mut entry = self.new_entry(message.clone(), StorageState::Memory(number));
@@ -304,8 +308,11 @@ impl Lane {
         }
         let now = self.now();
         self.reporter.link_changed();
-        self.head
-            .set_failed(self.has_queue() || self.entries.has(EntryGroup::Arrived));
+        self.head.set_failed(
+            self.has_queue()
+                || self.entries.has(EntryGroup::Arrived)
+                || self.entries.has(EntryGroup::Prefetched),
+        );
         let (was_up, reconnected) = (self.link.get().is_up(), self.link.changed(link, now));
         if reconnected == Some(Reconnected::AfterOutage) {
             self.scheduler.retry_all_by(KeyClass::Safe, Duration::ZERO);

@@ -10,8 +10,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bridge_core::{
-    BindingKey, DeadLetterSelector, DeliveryStore, MemoryBudget, Move, MoveResult, PutTarget,
-    QueueId, QueueOwnership, ReadFrom, ReadLimit, Reason, RetainedKey, RetainedRecords,
+    BindingKey, DeadLetterSelector, DeliveryStore, Exchanges, MemoryBudget, Move, MoveResult,
+    PutTarget, QueueId, QueueOwnership, ReadFrom, ReadLimit, Reason, RetainedKey, RetainedRecords,
     RetainedStore, Seq, Store, StoreFuture, StoreUsage, StoredEntry, StoredMessage, Timestamp,
     Topic, View,
 };
@@ -33,6 +33,8 @@ pub(crate) struct BindingQueues {
     pub(crate) names: SharedNames,
     /// The records of the store, or records in memory if the store keeps none.
     pub(crate) retained: Arc<RetainedRecords>,
+    /// The exchanges of the store, or none at all.
+    pub(crate) exchanges: Arc<Exchanges>,
     pub(crate) memory: Arc<RuntimeMemory>,
 }
 

@@ -48,6 +48,7 @@ impl Iterator for OpenBundle {
             message,
             received: self.received,
             redelivered: self.redelivered,
+            exchange: None,
             acknowledge: Receipt::new(token),
         })
     }
@@ -102,6 +103,7 @@ impl Intake {
                     id: self.ids.next(delivery.received),
                     cause: None,
                     original: None,
+                    exchange: None,
                     stage: MessageStage::InvalidBundle,
                     session: self.session.clone(),
                     received: delivery.received,

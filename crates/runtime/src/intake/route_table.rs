@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, Delivery, FilterTrie, Name, RecordSequence, RetainedKey, RetainedRecords,
+    BindingKey, FilterTrie, Message, Name, RecordSequence, RetainedKey, RetainedRecords,
     RetainedReplay, StepArrivalKind, StoredMessage, Timestamp, Topic,
 };
 use bridge_trail::{ReceiveKind, TrailKey};
@@ -286,20 +286,20 @@ impl RouteTable {
     /// session has already delivered a retained message of its topic (I08).
     pub(super) fn clear_outdated_retain_flag(
         &self,
-        delivery: &mut Delivery,
+        message: &mut Message,
         bindings: &[Arc<RunningBinding>],
     ) {
-        if !self.has_moves || !delivery.message.retain {
+        if !self.has_moves || !message.retain {
             return;
         }
         let is_outdated = |binding: &Arc<RunningBinding>| {
             let new = self
                 .new_session(binding)
                 .filter(|new| **new != self.session);
-            let key = new.map(|new| moved_key(new, binding, &delivery.message.topic));
+            let key = new.map(|new| moved_key(new, binding, &message.topic));
             key.is_some_and(|key| self.moved_values.get(key).is_some())
         };
-        delivery.message.retain = !bindings.iter().all(is_outdated);
+        message.retain = !bindings.iter().all(is_outdated);
     }
 
     /// Notes a retained message of the new session of a move. Call this only for the `bindings` that get it: a

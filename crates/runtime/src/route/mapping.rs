@@ -124,6 +124,7 @@ pub(crate) fn outgoing(
         settings: envelope.settings.clone(),
         parameters,
         dispatch: None,
+        entry: None,
         expires_in: interval.map(|it| it.saturating_sub(now.since(stored.received))),
     })
 }
@@ -246,6 +247,7 @@ mod tests {
             id: MessageId::new(received, [0; 10]),
             cause: None,
             original: None,
+            exchange: None,
             stage: MessageStage::Ready,
             session: Name::parse("plant").unwrap(),
             received,

@@ -122,7 +122,7 @@ enum SubscribeQos {
     /// At least once.
     #[serde(rename = "1")]
     AtLeastOnce,
-    /// Exactly once, while the connection lasts.
+    /// Exactly once, if the sessions allow it; `check` says whether they do.
     #[serde(rename = "2")]
     ExactlyOnce,
 }

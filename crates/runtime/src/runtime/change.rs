@@ -100,6 +100,7 @@ impl Runtime {
                         events: self.overview.events().clone(),
                         annotate: self.annotate,
                         memory: self.store.memory.clone(),
+                        exchanges: self.store.exchanges.clone(),
                     };
                     let binding =
                         self.binding(running.remove(&spec.queue_key), Arc::new(config), sink);

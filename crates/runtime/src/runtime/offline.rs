@@ -107,6 +107,8 @@ impl OfflineRuntime {
                     events: crate::EventHub::default(),
                     annotate: None,
                     memory: store.memory.clone(),
+                    // No session can finish an exchange here.
+                    exchanges: Arc::default(),
                 };
                 let wake = Arc::new(Notify::new());
                 let session = Arc::new(SinkSession::default());

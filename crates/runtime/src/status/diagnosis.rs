@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bridge_core::quantity::show_duration;
 use bridge_core::{
-    BindingKey, LinkState, Name, Outage, Quantity, QueueId, Reason, SourceState, StoreError,
+    BindingKey, LinkState, Name, Outage, QoS, Quantity, QueueId, Reason, SourceState, StoreError,
     StoreUsage, Timestamp, TopicFilter,
 };
 
@@ -52,6 +52,8 @@ pub(crate) struct BindingFacts<'a> {
     /// Whether the stored messages belong to this replica, and whether it may send them now.
     pub(crate) is_sent_here: bool,
     pub(crate) may_send: bool,
+    /// For how long the QoS 2 exchanges of all sessions have waited for the store, and its latest error.
+    pub(crate) exchanges: (Duration, Option<&'a StoreError>),
     /// The bytes in the queues of all bindings.
     pub(crate) queued_bytes: u64,
     pub(crate) now: ClockReading,
@@ -143,7 +145,11 @@ impl BindingFacts<'_> {
     }
 
     fn store(&self) -> Option<Symptom> {
-        let waited = self.trend.storing.lasts(self.now.monotonic);
+        let has_qos2 = (self.route.subscriptions.iter()).any(|it| it.qos == QoS::ExactlyOnce);
+        let exchanges =
+            Some(self.exchanges).filter(|(waited, _)| has_qos2 && *waited >= STUCK_AFTER);
+        let (waited, failure) = exchanges.unwrap_or_default();
+        let waited = waited.max(self.trend.storing.lasts(self.now.monotonic));
         let failing = store_failing();
         // A full disk may take a write now and then, when the journal has freed some space.
         let full = self.lane.activity.disk_full.as_ref();
@@ -153,6 +159,7 @@ impl BindingFacts<'_> {
             .store_failure
             .as_ref()
             .or(full.map(|(failure, _)| failure))
+            .or(failure)
         {
             Some(failure) => Some(Symptom::of_store(failure)),
             None if waited >= STUCK_AFTER => Some(

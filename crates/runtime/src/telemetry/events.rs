@@ -350,6 +350,7 @@ impl EventSource {
             received: self.clock.wall(),
             redelivered: false,
             replay,
+            exchange: None,
             acknowledge,
         });
         self.changed.notify_one();

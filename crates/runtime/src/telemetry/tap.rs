@@ -277,6 +277,7 @@ mod tests {
                 id: MessageId::new(at, [0; 10]),
                 cause: None,
                 original: None,
+                exchange: None,
                 stage: MessageStage::Ready,
                 session: Name::parse("plant").unwrap(),
                 received: at,

@@ -66,6 +66,7 @@ impl LongLine {
         config.network = Network::Embedded(Arc::new(MemoryDialer(port)));
         session(&mut config);
         let usage = SessionUse {
+            exchanges: None,
             roles: Roles {
                 source: false,
                 destination: true,

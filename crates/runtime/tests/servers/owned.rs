@@ -201,6 +201,7 @@ async fn without_a_runtime_the_broker_gives_up_the_message_in_the_same_outage() 
             id: MessageId::new(delivery.received, [deliveries; 10]),
             cause: None,
             original: None,
+            exchange: None,
             stage: MessageStage::Ready,
             session: name("reader"),
             received: delivery.received,

@@ -360,6 +360,7 @@ fn no_sessions_yet(config: &Config, storage: &dyn OpenStore, lease: Option<&Leas
         writers: BTreeMap::new(),
         client_ids_are_behind: Arc::default(),
         retained: (storage.store().retained_store().records().cloned()).unwrap_or_default(),
+        exchanges: storage.store().exchanges().cloned(),
         lease_state: (lease.and_then(Lease::state)).filter(|it| !Arc::ptr_eq(it, &state)),
         state,
         exclusive_permit: (storage.replica().and_then(Replica::exclusive_permit)).or(lease_permit),

@@ -142,6 +142,7 @@ impl Substitute {
         };
         info!(event = "member_drain_started", %session, client_id, "{what}");
         let usage = SessionUse {
+            exchanges: None,
             roles: Roles::SOURCE,
             wanted: DesiredSubscriptions {
                 keeps_others: true,

@@ -1,5 +1,7 @@
 //! The state of an MQTT client: what it may send next, and what each answer means.
 
+mod stored;
+
 use std::collections::{BTreeMap, HashSet, VecDeque};
 use std::hash::{BuildHasher, Hash, Hasher};
 use std::num::NonZeroU32;
@@ -9,6 +11,7 @@ use std::time::Duration;
 use bridge_core::{Message, QoS, ReasonCode, Subscription};
 use foldhash::quality::RandomState;
 
+use self::stored::StoredExchanges;
 use crate::inbound::{AckDecision, AckScope, AckTicket, ArrivalKind, InboundPublish, InboundState};
 use crate::keep_alive::{KeepAlive, KeepAliveStatus, PingDeadline};
 use crate::outbound::{Exchange, ExchangeStage, InterruptedExchange, OutboundState, RetainedValue};
@@ -44,6 +47,7 @@ pub struct Client<C> {
     unwritten: VecDeque<(u64, Range<u64>, C)>,
     outbound: OutboundState<C>,
     unknown_ids: UnknownIds,
+    stored: StoredExchanges,
     /// The configured limit for unanswered messages; the broker may allow fewer.
     window: u16,
     /// When the broker accepted the connection.
@@ -155,6 +159,7 @@ impl<C> Client<C> {
             unwritten: VecDeque::new(),
             outbound: OutboundState::new(),
             unknown_ids: UnknownIds::default(),
+            stored: StoredExchanges::default(),
             window,
             connected_at: Duration::ZERO,
             subscribe_requests: BTreeMap::new(),
@@ -180,6 +185,9 @@ impl<C> Client<C> {
     /// last connection, and that no other client can have used the session since. Only then do
     /// packet ids still refer to the same messages.
     pub fn connect(&mut self, connect: &Connect, follows: bool, now: Duration) {
+        if connect.clean_start {
+            self.stored.forget();
+        }
         if connect.clean_start && follows {
             // The broker may start a new session even if its answer does not reach us.
             self.reset_session();
@@ -251,6 +259,7 @@ impl<C> Client<C> {
             Some(InterruptedExchange::At(packet_id, stage)) => Some((packet_id, stage)),
             None => None,
         };
+        self.release_replaced_stored(message, None, now);
         let retained = self.release_replaced(message, left.map(|(packet_id, _)| packet_id), now);
         self.sequence += 1;
         let (number, begins) = (self.sequence, self.encoded);
@@ -270,7 +279,7 @@ impl<C> Client<C> {
             Some(left) => left,
             None => match self
                 .outbound
-                .next_id(|id| self.subscribe_requests.contains_key(&id))
+                .next_id(|id| self.subscribe_requests.contains_key(&id) || self.stored.is_taken(id))
             {
                 Some(packet_id) => (packet_id, ExchangeStage::Published(qos)),
                 None => return PublishResult::NotNow(claim),
@@ -296,6 +305,7 @@ impl<C> Client<C> {
             stream_offset: if dup { 0 } else { begins },
             content: content.unwrap_or_default(),
             retained,
+            is_stored: false,
         };
         self.outbound.put(packet_id, exchange);
         PublishResult::Sent
@@ -354,9 +364,10 @@ impl<C> Client<C> {
             self.ping(now);
             self.progress.latest_request()
         });
-        let count = self.outbound.ids_in_turn();
-        self.unknown_ids.released(count, ping);
-        for packet_id in 1..=count {
+        let all = 1..=self.outbound.ids_in_turn();
+        let unknown: Vec<_> = all.filter(|id| !self.stored.is_known(*id)).collect();
+        (self.unknown_ids).released(unknown.len().try_into().unwrap_or(u16::MAX), ping);
+        for packet_id in unknown {
             self.acknowledge(AckKind::PubRel, packet_id, ReasonCode::SUCCESS, now);
         }
     }
@@ -498,17 +509,30 @@ impl<C> Client<C> {
         {
             return ClientEvent::Nothing;
         }
-        if stage == Some(ExchangeStage::Published(QoS::ExactlyOnce)) {
+        // A stored exchange may have been continued before the unknown ids were released.
+        let is_stored = open.as_ref().is_some_and(|open| open.is_stored);
+        if stage == Some(ExchangeStage::Published(QoS::ExactlyOnce)) && !is_stored {
             self.unknown_ids.passed();
         }
         let Some(open) = open else {
             return ClientEvent::Unsolicited(packet);
         };
-        let request = open.request;
+        let (request, is_repeat) = (open.request, open.stream_offset == 0);
         match (open.stage, ack.kind) {
             // An earlier connection has published the message, but this one has not.
             (ExchangeStage::Published(_), _) if open.claim.is_none() => {
                 return ClientEvent::Unsolicited(packet);
+            }
+            // EMQX answers a repeat of a message that it has with 0x91.
+            (ExchangeStage::Published(_), AckKind::PubRec)
+                if is_stored
+                    && (!ack.code.is_refusal()
+                        || (is_repeat && ack.code == ReasonCode::PACKET_IDENTIFIER_IN_USE)) =>
+            {
+                open.stage = ExchangeStage::Accepted;
+                self.progress.answered(request, now);
+                self.stored.accepted(ack.packet_id);
+                return ClientEvent::Nothing;
             }
             (ExchangeStage::Published(QoS::ExactlyOnce), AckKind::PubRec)
                 if !ack.code.is_refusal() =>
@@ -529,6 +553,9 @@ impl<C> Client<C> {
             _ => return ClientEvent::Unsolicited(packet),
         }
         self.progress.answered(request, now);
+        if is_stored {
+            self.stored.ended(&ack, is_repeat);
+        }
         match self.outbound.end(ack) {
             Some((claim, ack)) => ClientEvent::Answered(claim, ack),
             None => ClientEvent::Nothing,
@@ -591,7 +618,8 @@ impl<C> Client<C> {
             return Err(claim);
         }
         let free = (1..=u16::MAX).find(|id| {
-            !self.subscribe_requests.contains_key(id) && self.outbound.get(*id).is_none()
+            !(self.subscribe_requests.contains_key(id) || self.stored.is_taken(*id))
+                && self.outbound.get(*id).is_none()
         });
         let Some(id) = free else { return Err(claim) };
         self.subscribe_requests.insert(id, claim);
@@ -620,6 +648,10 @@ impl<C> Client<C> {
             },
             Packet::Publish(publish) => self.on_publish(publish, now),
             Packet::Ack(ack) if ack.kind == AckKind::PubRel => {
+                if self.stored.delays_pubcomp(ack.packet_id) {
+                    self.releasing.insert(ack.packet_id);
+                    return ClientEvent::Released;
+                }
                 // A PUBREL with an unknown packet id is allowed (§4.3.3): the broker may remember
                 // more than we do.
                 let code = if self.releasing.remove(&ack.packet_id) {
@@ -650,6 +682,7 @@ impl<C> Client<C> {
 
     fn on_connack(&mut self, connack: ConnAck, follows: bool, now: Duration) -> ConnectionParams {
         (self.phase, self.connected_at) = (ConnectionPhase::Up, now);
+        let follows = !std::mem::take(&mut self.stored.are_new) && follows;
         let resumed = connack.session_present && follows;
         let repeats_all = connack.session_present && (!resumed || self.inbound.any_left());
         self.inbound.begin(resumed);
@@ -661,6 +694,7 @@ impl<C> Client<C> {
             self.reset_session();
             self.unknown_ids = UnknownIds::new(connack.session_present);
         }
+        self.resume_stored(connack.session_present);
         if let Some(seconds) = connack.keep_alive {
             self.keep_alive.apply_server_keep_alive(seconds);
         }
@@ -708,7 +742,10 @@ impl<C> Client<C> {
             retained,
         };
         match self.inbound.arrived(incoming) {
-            ArrivalKind::New(ticket) => ClientEvent::Message(publish, Some(ticket)),
+            ArrivalKind::New(ticket) => {
+                self.stored.arrived(&publish, retained);
+                ClientEvent::Message(publish, Some(ticket))
+            }
             ArrivalKind::Duplicate => {
                 self.send_due_acks(now);
                 ClientEvent::Duplicate
@@ -868,6 +905,7 @@ impl<C> Client<C> {
         self.subscribe_requests.clear();
         self.progress.reset();
         self.inbound.end();
+        self.stored.disconnected();
         let mut all = self.outbound.interrupt();
         if self.unknown_ids.interrupted(self.protocol) {
             // These exchanges may have ids that the broker has not released, so they begin anew.

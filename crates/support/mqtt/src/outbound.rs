@@ -46,6 +46,8 @@ pub(crate) struct Exchange<C> {
     pub(crate) content: u64,
     /// Only for a retained message.
     pub(crate) retained: Option<RetainedValue>,
+    /// The store has this exchange, so it need not outlast the connection here.
+    pub(crate) is_stored: bool,
 }
 
 /// The place of a retained message among the values of its topic.
@@ -62,6 +64,8 @@ pub(crate) struct RetainedValue {
 pub(crate) enum ExchangeStage {
     /// PUBACK or PUBREC.
     Published(QoS),
+    /// None: the broker has the message, and the PUBREL waits for the store.
+    Accepted,
     /// PUBCOMP: the broker has the message. Contains the position of the PUBREL in the order of
     /// publishing and releasing.
     Released(u64),
@@ -90,6 +94,11 @@ impl<C> OutboundState<C> {
     /// Sets how many messages may be unanswered.
     pub(crate) fn limit(&mut self, limit: u16) {
         self.limit = usize::from(limit);
+    }
+
+    /// How many messages may be unanswered.
+    pub(crate) const fn window(&self) -> usize {
+        self.limit
     }
 
     pub(crate) const fn open(&self) -> usize {
@@ -134,8 +143,9 @@ impl<C> OutboundState<C> {
             self.slots.resize_with(end, || None);
         }
         if let Some(slot) = self.slot(packet_id) {
-            *slot = Some(exchange);
-            self.open += 1;
+            let added = usize::from(exchange.claim.is_some());
+            let replaced = slot.replace(exchange).and_then(|it| it.claim);
+            self.open = self.open + added - usize::from(replaced.is_some());
         }
     }
 
@@ -175,10 +185,11 @@ impl<C> OutboundState<C> {
                 claims.push((open.number, open.stream_offset, claim));
                 if open.stage == ExchangeStage::Published(QoS::AtLeastOnce) {
                     *slot = None;
-                } else {
+                } else if !open.is_stored {
                     self.interrupted.insert((open.content, packet_id), None);
                 }
             }
+            slot.take_if(|open| open.is_stored);
         }
         self.open = 0;
         self.shrink();
@@ -240,7 +251,7 @@ impl<C> OutboundState<C> {
         let slots = (1..=u16::MAX).zip(&self.slots);
         let released = slots.filter_map(|(packet_id, slot)| match slot.as_ref()?.stage {
             ExchangeStage::Released(number) => Some((number, packet_id)),
-            ExchangeStage::Published(_) => None,
+            ExchangeStage::Published(_) | ExchangeStage::Accepted => None,
         });
         let mut released: Vec<_> = released.collect();
         released.sort_unstable();
@@ -301,6 +312,7 @@ mod tests {
             stream_offset: number,
             content: number,
             retained: None,
+            is_stored: false,
         };
         outbound.put(packet_id, exchange);
     }

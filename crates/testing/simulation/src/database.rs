@@ -121,6 +121,14 @@ impl SimDatabase {
             .collect()
     }
 
+    /// The numbers of the dead letters.
+    pub fn dead_letters(&self) -> Vec<u64> {
+        let tables = self.tables();
+        let numbers =
+            (tables.dead_messages()).map(|it| crate::broker::number_of(&it.message.payload));
+        numbers.flatten().collect()
+    }
+
     /// The adoptions and transfers that have moved messages between members.
     pub fn moves(&self) -> Vec<QueueMove> {
         self.tables().moves.clone()

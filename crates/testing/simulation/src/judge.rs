@@ -163,6 +163,20 @@ pub async fn judge(
     findings
 }
 
+/// I39 for messages with equal payloads: each destination gets as many as were published.
+pub fn judge_count(plan: &Plan, around: &Surroundings) -> Vec<Finding> {
+    let finding = |binding: &Binding| {
+        let prefix = format!("{}/", binding.name);
+        let is_counted = |it: &&Arrival| it.topic.starts_with(&prefix) && it.number == Some(0);
+        let arrived = around.brokers[binding.host]
+            .with_record(|record| record.arrivals.iter().filter(is_counted).count());
+        let (name, published) = (binding.name, plan.messages.len());
+        let seen = format!("binding {name}: {arrived} of {published} equal messages have arrived");
+        (arrived != published).then(|| Finding::new("I39", seen))
+    };
+    plan.bindings.iter().filter_map(finding).collect()
+}
+
 /// The excuse for `missing` acknowledged messages, if the bridge has counted that it `dropped` as many.
 fn excuse_for_drops(plan: &Plan, missing: usize, dropped: u64) -> Option<Exception> {
     let exception = if plan.has(|trouble| *trouble == Trouble::PowerCut(true)) {

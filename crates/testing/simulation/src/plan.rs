@@ -2,6 +2,7 @@
 
 mod changes;
 mod edit;
+mod exactly_once;
 mod group;
 mod layout;
 mod load;
@@ -28,6 +29,7 @@ use crate::broker::{BrokerRefusal, Rule, Which};
 use crate::network::{Direction, Link, Reach};
 pub use changes::{Activation, CHANGING, ChangeSetup, FirstRoute, Rollout};
 pub use edit::Edit;
+pub use exactly_once::EXACTLY_ONCE;
 pub use group::{Exit, GROUPING, GroupSetup, MemberFault, Return};
 pub use layout::{Layout, LayoutBinding, LayoutQueue, LayoutRoute, LayoutSession, TOPICS};
 pub use load::{Bottleneck, CONGESTED};
@@ -83,6 +85,8 @@ pub struct Plan {
     pub protocols: [ProtocolLevel; 2],
     /// The setting `connections` of the destinations. No seed sets this: tests and scenarios do.
     pub connections: Option<u8>,
+    /// The brokers begin again with packet id 1 after this one, and not after 65,535.
+    pub last_packet_id: Option<u16>,
     /// The Maximum Packet Size that the destinations announce on MQTT 5.
     pub max_packet_size: Option<u32>,
     /// The links that differ from the default, by host.
@@ -365,6 +369,9 @@ impl Plan {
     }
 
     fn with_enough_memory(seed: u64) -> Self {
+        if seed >= EXACTLY_ONCE {
+            return Self::with_qos2(seed);
+        }
         if seed >= TWO_WAY {
             return Self::with_two_way(seed);
         }
@@ -424,6 +431,7 @@ impl Plan {
         faults.sort_by_key(|fault| fault.at);
         let mut plan = Self {
             connections: None,
+            last_packet_id: None,
             seed,
             bottleneck: None,
             mode,

@@ -38,7 +38,10 @@ impl Surroundings {
         let network = Arc::new(SimNetwork::new(Arc::clone(&trace), plan.seed));
         let hosts = [SOURCE].into_iter().chain(DESTINATIONS);
         let brokers = hosts.map(|host| {
-            let mut policy = Policy::default();
+            let mut policy = Policy {
+                last_packet_id: plan.last_packet_id.unwrap_or(u16::MAX),
+                ..Policy::default()
+            };
             if host == SOURCE {
                 policy.queue_limit = plan.source_limit;
                 if let Some(setup) = &plan.changes {

@@ -117,6 +117,7 @@ async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
     };
     attend(&mut bridges, Instant::now() + quiet).await;
     let mut findings = match &bridges[..] {
+        _ if plan.has_equal_payloads() => judge::judge_count(plan, &around),
         all if plan.meters.is_some() => judge::judge_meters(plan, all, &around),
         all if plan.has_steps => judge::judge_steps(plan, all, &around).await,
         all if plan.changes.is_some() => judge::judge_changes(plan, &operator, all, &around, times),

@@ -108,6 +108,7 @@ fn put(store: &SharedStore, bindings: &[&str]) -> StoreFuture<Seq> {
         id: MessageId::new(Timestamp::default(), [0; 10]),
         cause: None,
         original: None,
+        exchange: None,
         stage: MessageStage::Ready,
         session: "source".parse().unwrap(),
         received: Timestamp::default(),

@@ -14,8 +14,8 @@ use bridge_simulation::Finding;
 use bridge_simulation::broker::{BrokerRefusal, Rule, Which};
 use bridge_simulation::network::Reach;
 use bridge_simulation::plan::{
-    BATCHING, Bottleneck, CHANGING, Exit, Fault, GROUPING, GroupSetup, METERING, MemberFault, Plan,
-    Return, SOURCE, STEPPING, TWO_WAY, Trouble, WAY_BACK,
+    BATCHING, Bottleneck, CHANGING, EXACTLY_ONCE, Exit, Fault, GROUPING, GroupSetup, METERING,
+    MemberFault, Plan, Return, SOURCE, STEPPING, TWO_WAY, Trouble, WAY_BACK,
 };
 use bridge_testkit::{ProtocolLevel, RawPublish};
 
@@ -102,6 +102,18 @@ fn i08_the_scenarios_of_two_way_routes_keep_the_promises() {
 #[ignore = "long suite: it runs many worlds"]
 fn i08_worlds_with_two_way_routes_set_no_writer_back() {
     keep_the_promises(TWO_WAY..TWO_WAY + 200);
+}
+
+#[test]
+fn i39_bursts_of_qos_2_arrive_once_through_power_cuts_and_lost_connections() {
+    keep_the_promises(EXACTLY_ONCE..EXACTLY_ONCE + 24);
+}
+
+/// These worlds fail if any one of the four packets of an exchange does not wait for its sync.
+#[test]
+#[ignore = "long suite: it runs many worlds"]
+fn i39_more_bursts_of_qos_2_arrive_once() {
+    keep_the_promises(EXACTLY_ONCE + 24..EXACTLY_ONCE + 400);
 }
 
 #[test]
@@ -311,10 +323,12 @@ fn i18_the_judge_notices_a_replica_that_publishes_after_its_queue_was_adopted() 
 
 #[test]
 fn i18_the_judge_notices_an_exclusive_session_that_writes_without_the_lease() {
-    let [with, without] = with_and_without_fencing(|| Plan {
-        pair: true,
-        spare: false,
-        ..halted_beside_a_spare()
+    let [with, without] = with_and_without_fencing(|| {
+        let mut plan = halted_beside_a_spare();
+        (plan.pair, plan.spare) = (true, false);
+        // A session with QoS 2 waits for the store, which refuses a replica without the lease.
+        plan.bindings.iter_mut().for_each(|it| it.qos = Some(1));
+        plan
     });
     assert!(with.is_empty(), "{with:?}");
     assert!(without.contains(&"I18"), "{without:?}");

@@ -49,6 +49,8 @@ pub enum Exception {
     DuplicateDuringChange,
     DuplicateRetainedReplay,
     DuplicateAfterSteps,
+    DuplicateOnFullDisk,
+    DuplicateRetainedExchange,
 
     DeadLetterEarly,
     DeadLetterDuringFailure,

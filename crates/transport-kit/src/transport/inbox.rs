@@ -305,6 +305,7 @@ impl SourceInbox {
                 received: received.at,
                 redelivered: received.redelivered,
                 replay: None,
+                exchange: None,
                 acknowledge: Receipt::new(HandedOut {
                     inbox: self.clone(),
                     number,

@@ -4,9 +4,12 @@
 use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::task::Context;
 use std::time::Duration;
 
-use bridge_core::{AckPacket, Answer, Clock, Confirmation, Message, Reply, Subscription};
+use bridge_core::{
+    AckPacket, Answer, Clock, Confirmation, Message, Reply, SourceExchange, Subscription,
+};
 use bridge_mqtt::{Ack, AckKind, Client, PublishResult, RetainHandling, SubAck, Timeouts};
 use bridge_transport_kit::ReconnectDelay;
 use futures_util::task::AtomicWaker;
@@ -119,6 +122,18 @@ impl SharedClient {
         let result = act(&mut self.lock(), now);
         self.io_waker.wake();
         result
+    }
+
+    /// See [`Client::send_saved`].
+    pub(super) fn send_saved(&self, cx: &Context<'_>) {
+        if self.lock().send_saved(Some(cx), self.now()) {
+            self.progress.notify_waiters();
+        }
+    }
+
+    /// See [`Client::source_exchange`].
+    pub(crate) fn source_exchange(&self, packet_id: u16) -> Option<SourceExchange> {
+        self.lock().source_exchange(packet_id)
     }
 
     /// Publishes a status message. Returns the receiver of its answer, or `None` if the window is

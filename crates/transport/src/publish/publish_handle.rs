@@ -2,13 +2,15 @@
 //! turn, for room on the line, and for a place in the window.
 
 use std::collections::VecDeque;
+use std::future::poll_fn;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::Poll;
 use std::time::Duration;
 
 use bridge_core::{
-    AdmissionError, Answer, ConnectionLimits, Message, Properties, Publication, QoS, Quantity,
-    Reply, Unanswered, bundle,
+    AdmissionError, Answer, ConnectionLimits, EntryKey, Message, Properties, Publication, QoS,
+    Quantity, Reply, Unanswered, bundle,
 };
 use bridge_mqtt::PublishResult;
 use parking_lot::Mutex;
@@ -26,6 +28,9 @@ use crate::retained::echoes::{RetainedOffer, SessionRecords};
 /// The lane counts ages in whole milliseconds. It has to agree that a message has expired, or it would
 /// offer that message again behind newer ones.
 const EXPIRY_MARGIN: Duration = Duration::from_millis(10);
+
+/// How often a message that waits for a packet id asks again, if the broker sends nothing.
+const RESERVE_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The access to one connection for publishing.
 #[derive(Debug)]
@@ -48,6 +53,8 @@ struct AdaptedMessage {
     reply: Reply,
     /// See [`Outgoing::expires_in`](bridge_core::Outgoing::expires_in).
     expires_in: Option<Duration>,
+    /// Set if the store keeps the exchange of this message.
+    entry: Option<EntryKey>,
     given_up: Downgrades,
     properties_lost: bool,
     /// Set for a retained message on a two-way topic.
@@ -127,10 +134,58 @@ impl PublishHandle {
         let too_slow_from = shared.line.too_slow_from();
         let adapted = (run.into_iter()).filter_map(|it| self.adapt(shared, it, too_slow_from));
         let mut run: VecDeque<_> = adapted.collect();
+        self.await_records(shared, &run).await;
+        while run.iter().any(|it| it.entry.is_some()) && !self.is_closed() {
+            let count = self.reserve_ids(&shared.line, &run).await;
+            let later = run.split_off(count);
+            self.send_in_turn(shared, std::mem::replace(&mut run, later), offered_at)
+                .await;
+        }
+        self.send_in_turn(shared, run, offered_at).await;
+    }
+
+    /// Gives packet ids to the stored messages of QoS 2, and waits until the store has them (I39). Returns how
+    /// many messages of `run` may be published then.
+    async fn reserve_ids(&self, line: &SharedClient, run: &VecDeque<AdaptedMessage>) -> usize {
+        let heard = line.activity.notified();
+        let (count, records) = line.with_client(|client, now| {
+            let messages = run.iter().map(|it| (&it.message, it.entry));
+            let count = if self.is_closed() {
+                0
+            } else {
+                client.reserve(messages, now)
+            };
+            (count, client.sent_exchanges().cloned())
+        });
+        let Some(records) = records.filter(|_| count > 0) else {
+            drop(timeout(RESERVE_INTERVAL, heard).await);
+            return count;
+        };
+        let change = records.latest_change();
+        let saved = poll_fn(|cx| {
+            if records.saved_through(change, Some(cx)) < change {
+                Poll::Pending
+            } else {
+                Poll::Ready(())
+            }
+        });
+        tokio::select! {
+            biased;
+            () = saved => count,
+            () = line.until(|_| self.is_closed()) => 0,
+        }
+    }
+
+    /// Publishes messages when their turn has come, and as the line and the window allow.
+    async fn send_in_turn(
+        &self,
+        shared: &WriterShared,
+        mut run: VecDeque<AdaptedMessage>,
+        offered_at: Duration,
+    ) {
         let Some(sender) = run.front().map(|it| it.reply.sender()) else {
             return;
         };
-        self.await_records(shared, &run).await;
         let bytes = run.iter().map(|it| it.message.size()).sum();
         let turn = self.turns.join(sender, bytes);
         while let Some(first) = run.front() {
@@ -201,7 +256,9 @@ impl PublishHandle {
             reply.send(Ok(Answer::Unanswered(Unanswered::TooSlow)));
             return None;
         }
+        let is_stored = config.exchanges.is_some() && message.qos == QoS::ExactlyOnce;
         Some(AdaptedMessage {
+            entry: publication.outgoing.entry.filter(|_| is_stored),
             message,
             reply,
             expires_in: publication.outgoing.expires_in,
@@ -269,7 +326,11 @@ impl PublishHandle {
                     client.prepare_retained(now);
                 }
                 let claim = ResponseSlot::Message(next.reply, place, retained);
-                match client.publish(message, claim, now) {
+                let result = match next.entry {
+                    Some(entry) => client.publish_stored(message, entry, claim, now),
+                    None => client.publish(message, claim, now),
+                };
+                match result {
                     PublishResult::Sent => line.limiter.published(message),
                     PublishResult::Finished(claim, ack) => claim.complete(answer_of(ack), counters),
                     PublishResult::NotNow(claim) => {

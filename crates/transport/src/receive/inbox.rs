@@ -239,6 +239,7 @@ mod tests {
             received: Timestamp::from_millis(0),
             redelivered: false,
             replay: None,
+            exchange: None,
             acknowledge: bridge_core::Receipt::NONE,
         }
     }

@@ -350,11 +350,14 @@ impl MessageHandler for DeliveryHandler {
         let counters = &self.session.counters;
         counters.received.add(1);
         counters.redelivered.add(publish.dup.into());
+        let exchange = (publish.qos == QoS::ExactlyOnce)
+            .then(|| self.acks.line.source_exchange(publish.packet_id));
         let added = self.reception.inbox.push(Delivery {
             message,
             received: self.reception.clock.wall(),
             redelivered: publish.dup,
             replay,
+            exchange: exchange.flatten(),
             acknowledge: receipt,
         });
         counters.dropped_qos0.add((!added).into());

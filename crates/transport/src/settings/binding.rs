@@ -61,7 +61,7 @@ enum PublishQos {
     /// At least once.
     #[serde(rename = "1")]
     AtLeastOnce,
-    /// Exactly once, while the connection lasts.
+    /// Exactly once, if the route and the sessions allow it; `check` says whether they do.
     #[serde(rename = "2")]
     ExactlyOnce,
 }

@@ -143,7 +143,7 @@ fn a_lease_may_be_in_a_file_or_in_a_database() {
         assert!(satisfied, "{said}");
         write!(all, "{said}").unwrap();
     }
-    assert_eq!(all.lines().count(), 3, "nothing is doubtful: {all}");
+    assert!(!all.contains("warning"), "nothing is doubtful: {all}");
 }
 
 #[cfg(feature = "kubernetes")]

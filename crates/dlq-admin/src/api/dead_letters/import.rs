@@ -213,6 +213,7 @@ impl ImportLine {
                 cause: cause.transpose()?,
                 original: original.transpose()?,
                 // Without the field, a message that has failed in a step must not be sent as it is.
+                exchange: None,
                 stage: self.stage.unwrap_or(match reason {
                     Reason::StepFailed => MessageStage::BeforeSteps,
                     Reason::InvalidBundle => MessageStage::InvalidBundle,

@@ -338,3 +338,20 @@ pub(super) async fn note(
         .await?;
     Ok(())
 }
+
+pub(super) async fn exchanges(
+    client: &Client,
+    owner: &QueueOwner,
+    exchanges: Option<&[u8]>,
+) -> Result<(), Error> {
+    if let Some(exchanges) = exchanges {
+        let update = "UPDATE bridge_owner SET exchanges = $2 WHERE name = $1";
+        client
+            .query_typed(
+                update,
+                &[(&owner.name, Type::TEXT), (&exchanges, Type::BYTEA)],
+            )
+            .await?;
+    }
+    Ok(())
+}

@@ -298,6 +298,7 @@ fn decode_message(row: &Row) -> Result<StoredMessage, RowDecodeError> {
             redrives: redrives.map_or(1, i32::unsigned_abs),
         }),
         original: original.map(Into::into),
+        exchange: None,
         stage,
         session: Name::parse(session).map_err(|_| RowDecodeError::Value)?,
         received: timestamp(row.try_get("received")?),

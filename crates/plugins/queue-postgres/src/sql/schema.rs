@@ -12,9 +12,9 @@ const LOCK_SCHEMA: &str = "SELECT pg_advisory_xact_lock(x'7175657565'::bigint)";
 const SCHEMA: &str = include_str!("schema.sql");
 const TRAIL_SCHEMA: &str = include_str!("trail.sql");
 /// Returns a row if an earlier release has made `bridge_owner`. Only then is the table locked.
-const LACKS_NOTE: &str = "SELECT FROM pg_attribute WHERE attrelid = to_regclass('bridge_owner') \
-                          HAVING NOT bool_or(attname = 'note')";
-const ADD_NOTE: &str = "ALTER TABLE bridge_owner ADD COLUMN note json";
+const LACKS_COLUMNS: &str = "SELECT FROM pg_attribute WHERE attrelid = to_regclass('bridge_owner') \
+                          HAVING NOT bool_or(attname = 'exchanges')";
+const ADD_COLUMNS: &str = "ALTER TABLE bridge_owner ADD COLUMN IF NOT EXISTS note json, ADD COLUMN IF NOT EXISTS exchanges bytea";
 /// The version of the tables and of their content. Version 1 has the same tables, but its programs
 /// cannot read the present state of steps, trail and archive.
 const VERSION: i32 = 2;
@@ -88,9 +88,11 @@ async fn create(client: &Connection, for_owner: bool) -> Result<(), ConnectError
         if is_known(version) && for_owner && !client.has_table("bridge_retained_record").await? {
             retained::create_table(client).await?;
         }
-        if is_known(version) && for_owner && !client.query_typed(LACKS_NOTE, &[]).await?.is_empty()
+        if is_known(version)
+            && for_owner
+            && !client.query_typed(LACKS_COLUMNS, &[]).await?.is_empty()
         {
-            client.batch_execute(ADD_NOTE).await?;
+            client.batch_execute(ADD_COLUMNS).await?;
         }
         if is_known(version) && for_owner && version != Some(VERSION) {
             let raise = format!("UPDATE bridge_schema SET version = {VERSION}");

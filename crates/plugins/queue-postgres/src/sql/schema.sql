@@ -11,7 +11,8 @@ CREATE TABLE bridge_owner (
     exclusive boolean NOT NULL,          -- whether these are the queues of the exclusive sessions
     token     bigint  NOT NULL,          -- the term that has opened the queues last
     batch     bigint  NOT NULL DEFAULT 0, -- the number of the latest transaction
-    note      json                       -- whose messages wait here, and which bindings deliver
+    note      json,                      -- whose messages wait here, and which bindings deliver
+    exchanges bytea                      -- the unfinished QoS 2 exchanges
 );
 
 -- What running replicas show to one another. It is written every few seconds, and not worth a log.

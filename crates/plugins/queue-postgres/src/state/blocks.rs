@@ -168,6 +168,7 @@ impl QueueState {
     pub(crate) fn forget_queues(&mut self) {
         self.cancel_transfer(&StoreError::Closed);
         self.lost_blocks.clear();
+        self.exchanges.unload();
         (self.indexed_entries, self.highest_adopted) = (0, 0);
         for slot in self.slots.values_mut() {
             for view in [&mut slot.queue, &mut slot.deferred] {

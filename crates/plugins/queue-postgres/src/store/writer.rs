@@ -107,7 +107,8 @@ impl BatchWriter {
             self.shared.opened_by(token);
             let owner = self.shared.owner();
             match self.shared.database.open(&owner).await {
-                Ok(opened) => {
+                Ok(mut opened) => {
+                    let exchanges = std::mem::take(&mut opened.exchanges);
                     self.shared.state().begin_after(opened.batch);
                     let Some(waiting) = self.shared.load(opened).await else {
                         if !self.reopens {
@@ -116,6 +117,13 @@ impl BatchWriter {
                         self.shared.state().forget_queues();
                         continue;
                     };
+                    if let Err(error) = self.shared.state().load_exchanges(&exchanges) {
+                        warn!(
+                            event = "exchanges_damaged",
+                            %error,
+                            "the record of the unfinished QoS 2 exchanges is damaged; their messages may arrive twice"
+                        );
+                    }
                     if waiting > 0 {
                         info!(
                             event = "queue_taken_over",

@@ -79,6 +79,7 @@ fn message(number: usize) -> Arc<StoredMessage> {
         id: MessageId::new(now, random),
         cause: None,
         original: None,
+        exchange: None,
         stage: MessageStage::Ready,
         session: Name::parse("plant").unwrap(),
         received: now,

@@ -167,6 +167,7 @@ pub(crate) fn decode_message(bytes: &[u8]) -> Result<StoredMessage, DecodeError>
         id,
         cause,
         original: original.map(Arc::new),
+        exchange: None,
         stage: match stage & (BEFORE_STEPS | INVALID_BUNDLE) {
             0 => MessageStage::Ready,
             BEFORE_STEPS => MessageStage::BeforeSteps,

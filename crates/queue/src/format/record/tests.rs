@@ -52,6 +52,7 @@ prop_compose! {
             id: MessageId::from_bytes(id),
             cause: cause.map(|(id, redrives)| RedriveOrigin { id: MessageId::from_bytes(id), redrives }),
 original: None,
+            exchange: None,
             stage: MessageStage::Ready,
 session: Name::parse("plant").unwrap(),
             received: Timestamp::from_millis(received),
@@ -134,7 +135,7 @@ proptest! {
         encode_places(&mut out, places.iter().map(|(key, placement)| (*key, placement)));
         encode_message(&mut out, &message);
         let kind = if copy { RecordKind::Copy } else { RecordKind::Put };
-        let JournalRecord::Put { seq, places: read, message: bytes } = JournalRecord::decode(&frame(kind, &out)).unwrap() else {
+        let JournalRecord::Put { seq, places: read, exchange: None, message: bytes } = JournalRecord::decode(&frame(kind, &out)).unwrap() else {
             panic!("another record");
         };
         prop_assert_eq!(seq, if copy { 5 } else { 77 });

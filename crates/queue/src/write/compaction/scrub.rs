@@ -159,7 +159,8 @@ fn is_leftover(index: &JournalIndex, location: FrameLocation, frame: &JournalFra
             JournalRecord::Settle { .. }
             | JournalRecord::Delete { .. }
             | JournalRecord::Defer { .. }
-            | JournalRecord::Segments(_)
+            | JournalRecord::Segments(..)
+            | JournalRecord::Exchanges(_)
             | JournalRecord::Retire(_)
             | JournalRecord::Gap,
         ) => false,

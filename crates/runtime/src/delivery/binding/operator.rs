@@ -31,7 +31,7 @@ pub enum InjectError {
 pub enum GiveUpError {
     /// There is no room for another dead letter.
     DeadLettersFull,
-    /// The message is in flight, or the store is moving it.
+    /// The message is in flight, its QoS 2 exchange has begun, or the store is moving it.
     BeingSent,
 }
 

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, BindingKey, ConnectionLimits, Dispatch, LinkState, Message, Outgoing, Seq,
-    StoredMessage, Timestamp, Topic,
+    Backoff, BindingKey, ConnectionLimits, Dispatch, Exchanges, LinkState, Message, Outgoing, QoS,
+    Seq, StoredMessage, Timestamp, Topic,
 };
 use bridge_trail::{MessageOutcome, Trail, TrailRecord};
 
@@ -49,6 +49,7 @@ pub struct LaneConfig {
     /// Changes the user properties of each message that is sent.
     pub(crate) annotate: Option<Annotate>,
     pub(crate) memory: Arc<RuntimeMemory>,
+    pub(crate) exchanges: Arc<Exchanges>,
 }
 
 impl LaneConfig {
@@ -65,6 +66,19 @@ impl LaneConfig {
     /// Whether a message may be sent before it is stored.
     pub(super) fn sends_unstored(&self) -> bool {
         self.mode == DeliveryMode::StoreAndForward
+    }
+
+    /// Whether the message arrives with QoS 2, and leaves with it as a packet of MQTT.
+    pub(super) fn keeps_qos2(&self, stored: &StoredMessage) -> bool {
+        stored.message.qos == QoS::ExactlyOnce
+            && self.spec.qos_of(&stored.message) == QoS::ExactlyOnce
+            && !self.orders_by_key()
+            && self.spec.bundling().is_none()
+    }
+
+    /// Whether a new message is stored before its first offer, so that it arrives exactly once (I39).
+    pub(super) fn stores_first(&self, stored: &StoredMessage) -> bool {
+        stored.exchange.is_some() && self.keeps_qos2(stored)
     }
 
     /// The result of `order_by`, if the binding has it.
@@ -120,6 +134,24 @@ impl LaneConfig {
         let (route, topic) = (&self.key.route, entry.topic.clone());
         let mut outgoing = mapping::outgoing(stored, topic, route, &self.spec, limits, now)?;
         outgoing.expires_in = outgoing.expires_in.into_iter().chain(until_max_age).min();
+        Ok(outgoing)
+    }
+
+    /// Converts a message whose QoS 2 exchange has begun, so that it has to be sent even if it has expired.
+    pub(super) fn outgoing_again(
+        &self,
+        entry: &LaneEntry,
+        limits: &ConnectionLimits,
+        time: &AgeTracker,
+    ) -> Result<Outgoing, MappingError> {
+        let (stored, route) = (&entry.message, &self.key.route);
+        let seconds = stored.message.properties.message_expiry.unwrap_or(0);
+        let age = time
+            .age(stored.received)
+            .min(Duration::from_secs(seconds.saturating_sub(1).into()));
+        let (now, topic) = (stored.received.after(age), entry.topic.clone());
+        let mut outgoing = mapping::outgoing(stored, topic, route, &self.spec, limits, now)?;
+        outgoing.expires_in = None;
         Ok(outgoing)
     }
 

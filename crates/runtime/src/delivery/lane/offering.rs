@@ -18,7 +18,7 @@ use super::{Lane, LaneEffect, UsageFn};
 use crate::CatchUpOrder;
 use crate::delivery::order::{
     DeliveryState, EntryGroup, EntryHandle, EntryOrigin, KeyClass, KeyGate, LaneEntry, Offer,
-    OfferKind, Scheduled,
+    OfferKind, Scheduled, SendOrder,
 };
 use crate::delivery::policy::{DiagnosticContext, OfferAttempt};
 use crate::route::mapping::MappingError;
@@ -60,7 +60,8 @@ impl Lane {
             return;
         }
         loop {
-            let (handle, scheduled) = match offers.then(|| self.choose()).flatten() {
+            let chosen = offers.then(|| self.choose()).flatten();
+            let (handle, scheduled) = match chosen.filter(|it| self.is_sent_now(it)) {
                 Some(Candidate::InOrder(handle)) => (Some(handle), None),
                 Some(Candidate::Parked(next)) => (self.load(&next.key, next.position), Some(next)),
                 None => (None, None),
@@ -77,7 +78,7 @@ impl Lane {
             if entry.seq().is_some() && entry.message.stage == MessageStage::BeforeSteps {
                 return self.run_steps(handle, usage);
             }
-            if self.takes_turn_or_is_replaced(handle) {
+            if self.takes_turn_or_is_replaced(handle) && !self.has_begun(handle) {
                 self.drop_message(handle, DropPolicy::Replaced);
                 continue;
             }
@@ -136,6 +137,18 @@ impl Lane {
         next.map(Candidate::InOrder)
     }
 
+    /// A paused lane sends only the messages whose QoS 2 exchanges have begun.
+    fn is_sent_now(&self, candidate: &Candidate) -> bool {
+        self.lifecycle.paused().is_none()
+            || match candidate {
+                Candidate::InOrder(handle) => self.has_begun(*handle),
+                Candidate::Parked(next) => matches!(
+                    (next.position, self.parked_message(next.position)),
+                    (SendOrder::Stored(seq), Some(message)) if self.must_finish(seq, message)
+                ),
+            }
+    }
+
     /// Whether `entry` is offered as `message`, or has to wait with its key. `scheduled` is set if the
     /// entry was parked.
     fn admission(
@@ -154,7 +167,7 @@ impl Lane {
             };
         }
         let (key, gate) = (entry.key(), self.scheduler.gate(entry.key()));
-        let passes_deferred = entry.seq().is_none() && !self.config.orders_by_key();
+        let passes_deferred = entry.is_live() && !self.config.orders_by_key();
         let is_behind_others = scheduled.is_none() && self.scheduler.holds(key, passes_deferred);
         // A live message may pass the deferred messages of its key. It must not become a probe
         // then, because that would overwrite the gate with their retry time.
@@ -191,7 +204,7 @@ impl Lane {
             || (self.config.orders_by_key() && self.recalls_at_stop())
             || self.is_restoring()
             || self.newest.as_ref().is_some_and(NewestEntries::is_scanning);
-        self.can_send()
+        (self.can_send() || (self.finishes_in_pause() && self.window.retry_at() <= self.now()))
             && self.window.has_room(in_flight, self.entries.oldest_offer(), max, self.now())
             && !is_held_up
             && unsaved.iter().sum::<u64>() + self.deferrals.pending() < MAX_UNSAVED
@@ -222,14 +235,24 @@ impl Lane {
             EntryGroup::Prefetched,
             EntryGroup::Arrived,
         ];
-        let (handle, entry) = groups
-            .into_iter()
-            .find_map(|group| self.entries.first(group))?;
+        // The queue does not wait for a write, which may need room in it. And the exchanges that have begun
+        // go first, because they take places in the window.
+        let may_pass = |entry: &LaneEntry| {
+            !self.config.keeps_qos2(&entry.message)
+                || (entry.seq().is_some() || !self.config.stores_first(&entry.message))
+                    && !self.has_interrupted()
+        };
+        let (handle, entry) = groups.into_iter().find_map(|group| {
+            let first = self.entries.first(group);
+            first.filter(|(_, it)| {
+                group != EntryGroup::LiveFirst || may_pass(it) || !self.has_queue()
+            })
+        })?;
         let may_go = match entry.seq() {
             _ if self.lifecycle.is_removed() || !self.prefetcher.knows_deferrals() => false,
             Some(_) if self.lifecycle.is_stopping() => self.sends_at_stop(&entry.message),
             Some(_) => !self.is_paced(&entry.message),
-            None => self.config.sends_unstored(),
+            None => self.config.sends_unstored() && !self.config.stores_first(&entry.message),
         };
         let would_park = || {
             self.scheduler.gate(entry.key()).is_some()
@@ -371,8 +394,16 @@ impl Lane {
             self.drop_message(handle, DropPolicy::Qos0);
             return None;
         }
-        match self.config.outgoing(entry, &limits, &self.time) {
-            Ok(outgoing) => return Some(outgoing),
+        let outgoing = if self.has_begun(handle) {
+            self.config.outgoing_again(entry, &limits, &self.time)
+        } else {
+            self.config.outgoing(entry, &limits, &self.time)
+        };
+        match outgoing {
+            Ok(outgoing) => {
+                let entry = entry.seq().and_then(|seq| self.entry_key(seq, stored));
+                return Some(Outgoing { entry, ..outgoing });
+            }
             Err(MappingError::Expired) => self.expire(handle),
             Err(MappingError::Refused(reason)) => self.give_up(handle, reason, None),
             Err(MappingError::Template(reason, why)) => self.give_up(handle, reason, Some(why)),
@@ -382,6 +413,7 @@ impl Lane {
 
     /// Lets a message wait with its key. Only a few stored messages stay in memory meanwhile.
     pub(super) fn park(&mut self, handle: EntryHandle) {
+        self.join_queue(handle);
         let Some(entry) = self.entries.get(handle) else {
             return;
         };
@@ -435,9 +467,11 @@ impl Lane {
         let Some(entry) = self.entries.get(handle).filter(|_| self.blame.admit(now)) else {
             return;
         };
-        let path = entry
-            .seq()
-            .map_or(DeliveryPath::Live, |_| DeliveryPath::Replay);
+        let path = if entry.is_live() {
+            DeliveryPath::Live
+        } else {
+            DeliveryPath::Replay
+        };
         let offer = Offer {
             was_parked: scheduled.is_some(),
             // Bundles are sent with QoS 1, so a later message cannot overtake them during a QoS 2
@@ -513,7 +547,7 @@ impl Lane {
     ) -> bool {
         // Ask the store only about stored messages. A message that has just arrived is the newest
         // of its topic, even if the clocks of the replicas differ.
-        let stored = self.entries.get(handle).filter(|it| it.seq().is_some());
+        let stored = self.entries.get(handle).filter(|it| !it.is_live());
         let has_newer = stored.is_some_and(|entry| {
             in_store(entry.key(), &entry.message)
                 // The store learns of a retained message only when that message settles, so check

@@ -107,13 +107,16 @@ impl Lane {
     }
 
     /// Gives up a message that waits in the store. Returns whether that is possible. A message that
-    /// is in flight or is being moved cannot be given up.
+    /// is in flight, is being moved or has begun its QoS 2 exchange cannot be given up.
     pub(crate) fn give_up_waiting(
         &mut self,
         seq: Seq,
         message: &Arc<StoredMessage>,
         deferred: Option<&DeferInfo>,
     ) -> bool {
+        if self.must_finish(seq, message) {
+            return false;
+        }
         let Some(handle) = self.load_waiting(seq, message, deferred) else {
             return false;
         };
@@ -146,14 +149,15 @@ impl Lane {
     }
 
     /// Drops a message that was read from the store after [`Lane::begin_purge`]. Returns whether
-    /// that is possible. It is not if the message is in flight, is being moved, or may have left.
+    /// that is possible. It is not if the message is in flight, is being moved, has begun its QoS 2
+    /// exchange, or may have left.
     pub(crate) fn purge_waiting(
         &mut self,
         seq: Seq,
         message: &Arc<StoredMessage>,
         deferred: Option<&DeferInfo>,
     ) -> bool {
-        if !self.prefetcher.is_still_stored(seq) {
+        if !self.prefetcher.is_still_stored(seq) || self.must_finish(seq, message) {
             return false;
         }
         let waiting = self.load_waiting(seq, message, deferred).filter(|handle| {

@@ -23,7 +23,7 @@ impl Lane {
         let lifecycle = &self.lifecycle;
         let is_idle = (lifecycle.is_stopping() && !self.reads_at_stop())
             || lifecycle.is_restarting()
-            || lifecycle.paused().is_some();
+            || (lifecycle.paused().is_some() && !self.finishes_in_pause());
         if is_idle || !self.link.get().is_up() {
             return None;
         }

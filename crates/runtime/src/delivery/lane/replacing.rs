@@ -157,7 +157,8 @@ impl Lane {
         if matches!(
             delivery,
             Some(DeliveryState::Waiting | DeliveryState::Parked)
-        ) {
+        ) && !self.has_begun(handle)
+        {
             self.drop_message(handle, DropPolicy::Replaced);
         }
     }

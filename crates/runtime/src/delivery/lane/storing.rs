@@ -212,9 +212,18 @@ impl Lane {
             return;
         }
         let is_idle = !self.entries.has(EntryGroup::InFlight) && self.writer.is_idle();
-        if on_full == OnFull::DropNewest && self.entries.get(new).is_some_and(LaneEntry::is_unsent)
-        {
-            self.drop_message(new, DropPolicy::Newest);
+        // If all older messages have begun their exchanges, the new one is the oldest that can be dropped.
+        let drops_new =
+            on_full == OnFull::DropNewest || (drops && is_idle && self.has_interrupted());
+        if drops_new && self.entries.get(new).is_some_and(LaneEntry::is_unsent) {
+            self.drop_message(
+                new,
+                if drops {
+                    DropPolicy::Oldest
+                } else {
+                    DropPolicy::Newest
+                },
+            );
         } else if self.lifecycle.is_stopping() && is_idle {
             // The lane is stopping and idle, so the queue stays full. Leave this message with its
             // source. Leave the later ones too, because they would otherwise overtake it.
@@ -222,14 +231,21 @@ impl Lane {
         }
     }
 
-    /// The oldest message of the queue that is not in flight, or the read that is needed to get it.
+    /// The oldest message of the queue that the destination cannot have yet, or the read that is needed to get it.
     fn load_oldest_waiting(&mut self) -> Result<Option<EntryHandle>, ReadPurpose> {
         if let Some(refill) = self.next_refill() {
             return Err(refill);
         }
-        let next = self.entries.first(EntryGroup::Prefetched);
+        let mut waiting = self.entries.of(EntryGroup::Prefetched);
+        let next = waiting.find(|(handle, _)| !self.has_begun(*handle));
+        drop(waiting);
         let next_seq = next.and_then(|(_, entry)| entry.seq());
-        match self.scheduler.oldest_stored() {
+        let has_begun = |seq| self.config.exchanges.has_begun(self.queue.entry(seq));
+        match self
+            .scheduler
+            .oldest_stored()
+            .filter(|(seq, _)| !has_begun(*seq))
+        {
             Some((seq, key)) if next_seq.is_none_or(|next| seq < next) => {
                 let key = key.clone();
                 let loaded = self.load(&key, SendOrder::Stored(seq));
@@ -403,6 +419,8 @@ impl Lane {
             self.prefetcher.has_read(seq)
                 || is_below(self.entries.quantity(EntryGroup::Prefetched), page)
         };
+        let stays_live = (self.entries.get(handle))
+            .is_some_and(|it| (has_room || it.live_first) && self.stays_live(it));
         let before = self.entries.update(handle, |entry| {
             let before = entry.position();
             entry.storage = StorageState::Stored(seq);
@@ -412,7 +430,7 @@ impl Lane {
         });
         self.newest.iter_mut().for_each(|it| it.appended(seq));
         self.note_waiting(handle, View::Queue);
-        if self.entries.get(handle).is_some_and(LaneEntry::is_unsent) {
+        if !stays_live && self.entries.get(handle).is_some_and(LaneEntry::is_unsent) {
             self.join_queue(handle);
         }
         let Some((before, entry)) = before.zip(self.entries.get(handle)) else {

@@ -114,6 +114,7 @@ impl LaneHarness {
             events: crate::EventHub::default(),
             annotate: None,
             memory: crate::memory::RuntimeMemory::new(bridge_core::MemoryBudget::default()),
+            exchanges: Arc::default(),
         };
         let share = Arc::new(SinkSession::default()).join(Arc::new(Notify::new()));
         let now = at(1);
@@ -246,6 +247,7 @@ fn message(n: u64, topic: &str) -> Arc<StoredMessage> {
         id: MessageId::new(received, random),
         cause: None,
         original: None,
+        exchange: None,
         stage: MessageStage::Ready,
         session: Name::parse("s").unwrap(),
         received,

@@ -294,7 +294,12 @@ impl LaneEntries {
         let (handle, older, offer) =
             older.find_map(|(handle, older)| Some((handle, older, older.offer()?)))?;
         let is_late = is_redriven || entry.message.received < older.message.received;
-        (is_late || (offer.exactly_once && message.qos != QoS::ExactlyOnce)).then_some(handle)
+        // Only the PUBREL of a stored message of QoS 2 waits for the store, so that of another one could pass it.
+        let is_stored_qos2 =
+            |it: &LaneEntry| it.seq().is_some() && it.message.message.qos == QoS::ExactlyOnce;
+        let may_pass =
+            message.qos != QoS::ExactlyOnce || (is_stored_qos2(older) && !is_stored_qos2(entry));
+        (is_late || (offer.exactly_once && may_pass)).then_some(handle)
     }
 
     /// Whether an older retained message with the key of `entry` could be sent again after a crash,

@@ -341,6 +341,11 @@ impl LaneEntry {
         matches!(self.origin, EntryOrigin::Source | EntryOrigin::Operator)
     }
 
+    /// Whether an offer of the message takes the live path. That holds also if it is stored only for QoS 2.
+    pub(crate) const fn is_live(&self) -> bool {
+        self.seq().is_none() || matches!(self.origin, EntryOrigin::Source)
+    }
+
     /// The store is asked to put the message into the queue.
     pub(crate) fn begin_write(&mut self) {
         if let StorageState::Memory(number) = self.storage {

@@ -31,6 +31,7 @@ pub(super) fn arrived(entries: &mut LaneEntries, key: &str, now: ClockReading) -
         id: MessageId::new(now.wall, rand::random()),
         cause: None,
         original: None,
+        exchange: None,
         stage: MessageStage::Ready,
         session: "s".parse().unwrap(),
         received: now.wall,

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, BoxFuture, DeadLetterSelector, DeliveryStore, Move, MoveResult, Name, PeerReplica,
-    PutTarget, QueueOwnership, ReadFrom, ReadLimit, Replicas, RetainedRecords, RetainedStore, Seq,
-    Store, StoreError, StoreFuture, StoreResources, StoreUsage, StoredEntry, StoredMessage,
-    Timestamp, Topic, View,
+    BindingKey, BoxFuture, DeadLetterSelector, DeliveryStore, Exchanges, Move, MoveResult, Name,
+    PeerReplica, PutTarget, QueueOwnership, ReadFrom, ReadLimit, Replicas, RetainedRecords,
+    RetainedStore, Seq, Store, StoreError, StoreFuture, StoreResources, StoreUsage, StoredEntry,
+    StoredMessage, Timestamp, Topic, View,
 };
 use bridge_queue_postgres::{QueueDatabase, QueueOwner, SharedStore};
 use bridge_runtime::{QueueNames, merge_pages};
@@ -163,6 +163,11 @@ impl DeliveryStore for ReplicaQueues {
 
     fn retained_store(&self) -> &dyn RetainedStore {
         self
+    }
+
+    /// Only the exclusive sessions have one owner that outlasts a process.
+    fn exchanges(&self) -> Option<&Arc<Exchanges>> {
+        self.pair.as_ref()?.exchanges()
     }
 
     fn queue_ownership(&self) -> &dyn QueueOwnership {

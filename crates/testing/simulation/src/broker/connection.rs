@@ -251,7 +251,7 @@ impl SimClient {
                 self.ending = Some(Ending::Closed);
                 return;
             };
-            let Some(packet) = session.next(&mut state.record) else {
+            let Some(packet) = session.next(state.policy.last_packet_id, &mut state.record) else {
                 return;
             };
             if let RawPacket::Publish(publish) = &packet {

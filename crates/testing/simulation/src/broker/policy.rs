@@ -26,6 +26,8 @@ pub struct Policy {
     pub queue_limit: usize,
     /// How many unanswered messages it accepts from a client.
     pub receive_maximum: u16,
+    /// Its highest packet id.
+    pub last_packet_id: u16,
     /// Whether it retains a QoS 2 message only when the exchange has finished, as Mosquitto does.
     pub retains_at_release: bool,
     /// Topic filters that it refuses. If the flag is set, it closes the connection instead of
@@ -56,6 +58,7 @@ impl Default for Policy {
             max_packet_size: None,
             queue_limit: 100_000,
             receive_maximum: DEFAULT_WINDOW,
+            last_packet_id: u16::MAX,
             retains_at_release: true,
             ungranted: Vec::new(),
             overlap: OverlapCopies::One,

@@ -206,7 +206,7 @@ impl BrokerSession {
     }
 
     /// The next packet to send, if the client may receive one.
-    pub(super) fn next(&mut self, record: &mut Record) -> Option<RawPacket> {
+    pub(super) fn next(&mut self, last_id: u16, record: &mut Record) -> Option<RawPacket> {
         for open in &mut self.open {
             match open.stage {
                 InFlightStage::Unsent => {
@@ -224,7 +224,7 @@ impl BrokerSession {
                 InFlightStage::Sent | InFlightStage::Released => {}
             }
         }
-        while self.open.len() < usize::from(self.receive_maximum) {
+        while self.open.len() < usize::from(self.receive_maximum.min(last_id)) {
             let (since, mut publish) = self.waiting.pop_front()?;
             if !age(&mut publish, since.elapsed()) {
                 if let Some(number) = number_of(&publish.payload) {
@@ -233,7 +233,7 @@ impl BrokerSession {
                 continue;
             }
             if publish.qos > 0 {
-                publish.id = self.free_id();
+                publish.id = self.free_id(last_id);
                 self.open.push_back(OpenExchange {
                     publish: publish.clone(),
                     stage: InFlightStage::Sent,
@@ -244,9 +244,9 @@ impl BrokerSession {
         None
     }
 
-    fn free_id(&mut self) -> u16 {
+    fn free_id(&mut self, highest: u16) -> u16 {
         loop {
-            self.last_id = self.last_id.checked_add(1).unwrap_or(1);
+            self.last_id = self.last_id % highest + 1;
             let taken = |open: &OpenExchange| open.publish.id == self.last_id;
             if !self.open.iter().any(taken) {
                 return self.last_id;

@@ -38,6 +38,7 @@ pub(super) struct Tables {
     /// The owners, each with the number of its latest batch.
     owners: BTreeMap<String, (QueueOwner, u64)>,
     notes: BTreeMap<String, OwnerNote>,
+    exchanges: BTreeMap<String, Vec<u8>>,
     blocks: BTreeMap<u64, Block>,
     latest_block: u64,
     kept: BTreeMap<(BindingKey, u64), KeptMessage>,
@@ -121,6 +122,7 @@ impl Tables {
         let batch = *batch;
         Some(OpenedQueues {
             batch,
+            exchanges: self.exchanges.get(name).cloned().unwrap_or_default(),
             ..self.of(name)
         })
     }
@@ -143,6 +145,7 @@ impl Tables {
             blocks: blocks.map(|(number, _)| *number).collect(),
             kept: kept.collect(),
             has_more: false,
+            exchanges: Vec::new(),
         }
     }
 
@@ -202,6 +205,7 @@ impl Tables {
         if blocks.is_empty() && kept.is_empty() {
             self.owners.remove(name);
             self.notes.remove(name);
+            self.exchanges.remove(name);
         }
     }
 
@@ -285,6 +289,7 @@ impl Tables {
         }
         self.notes
             .extend(batch.note.map(|note| (name.to_owned(), note)));
+        (self.exchanges).extend(batch.exchanges.map(|it| (name.to_owned(), it)));
         for done in batch.done {
             self.block(done.first).done.push(done);
         }
@@ -425,6 +430,12 @@ impl Tables {
     pub(super) fn stored(&self) -> impl Iterator<Item = &StoredMessage> {
         let kept = self.kept.values().map(|kept| &*kept.message);
         self.blocks.values().flat_map(Block::waiting).chain(kept)
+    }
+
+    pub(super) fn dead_messages(&self) -> impl Iterator<Item = &StoredMessage> {
+        let kept = self.kept.values();
+        let dead = kept.filter(|kept| matches!(kept.place, Placement::DeadLetter(_)));
+        dead.map(|kept| &*kept.message)
     }
 
     pub(super) fn read(&self, binding: &BindingKey, entries: &[(u64, bool)]) -> Vec<StoredEntry> {

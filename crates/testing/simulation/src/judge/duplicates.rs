@@ -1,15 +1,17 @@
 //! I09: each duplicate needs a cause in the history of its own message. So a lost connection, a stop
 //! or a kill can repeat only the messages that were unacknowledged at that moment.
+//!
+//! I39: these causes excuse no duplicate of QoS 2, if brokers and store keep their state.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use bridge_testkit::Exception;
+use bridge_testkit::{Exception, RawPublish};
 use tokio::time::Instant;
 
 use super::{AT_ONCE, Finding, SOON, Times, faults_at, store_may_fail};
 use crate::bridge::Bridge;
-use crate::broker::{Arrival, Record};
+use crate::broker::{Arrival, Record, number_of};
 use crate::plan::{Plan, Trouble};
 
 /// How long the bridge may take to record in its store that a message was delivered.
@@ -104,11 +106,19 @@ impl<'a> DuplicateJudge<'a> {
                     Exception::DuplicateFromSource
                 }
             });
+            let once = self.promised_once(binding, number);
             for (before, again) in copies.iter().zip(&copies[1..]) {
                 let [first, second] = [before, again].map(|copy| copy.answered - self.begun);
                 let seen = format!(
                     "binding {binding}: {number} was accepted after {first:?}, and again after {second:?}"
                 );
+                if let Some(publish) = once {
+                    let excuse = (from_source.next())
+                        .filter(|it| *it == Exception::DuplicateRetainedReplay)
+                        .or_else(|| self.excuse_despite_qos2(publish));
+                    findings.push(Finding::new("I39", seen).unless(excuse));
+                    continue;
+                }
                 let excuse = self
                     .excuse_for_repeating(before)
                     .or_else(|| from_source.next());
@@ -116,6 +126,46 @@ impl<'a> DuplicateJudge<'a> {
             }
         }
         findings
+    }
+
+    /// The message with this number, if the conditions of I39 hold for it at this binding.
+    fn promised_once(&self, binding: &str, number: u64) -> Option<&'a RawPublish> {
+        let plan = self.plan;
+        let loses_state = plan.has(|trouble| {
+            matches!(
+                trouble,
+                Trouble::Restart(_, false)
+                    | Trouble::Ungranted(_)
+                    | Trouble::TakenOver(_)
+                    | Trouble::PowerCut(true)
+            )
+        });
+        let mut bindings = plan.bindings.iter();
+        let is_promised = !bindings.any(|it| it.name == binding && it.qos == Some(1))
+            && !plan.ephemeral
+            && plan.pair == plan.shared
+            && plan.connections.is_none()
+            && plan.server.is_none()
+            && !loses_state;
+        let back = plan.way_back.iter().flat_map(|it| &it.messages);
+        let mut messages = plan.messages.iter().chain(back).map(|(_, it)| it);
+        messages.find(|it| is_promised && it.qos == 2 && number_of(&it.payload) == Some(number))
+    }
+
+    fn excuse_despite_qos2(&self, publish: &RawPublish) -> Option<Exception> {
+        let plan = self.plan;
+        let is_full = plan.has(|trouble| *trouble == Trouble::DiskFull);
+        let is_interrupted = !plan.faults.is_empty();
+        Exception::first_of([
+            (
+                is_full && (plan.pair || plan.has(Trouble::ends_the_process)),
+                Exception::DuplicateOnFullDisk,
+            ),
+            (
+                publish.retain && is_interrupted,
+                Exception::DuplicateRetainedExchange,
+            ),
+        ])
     }
 
     /// Why the bridge may send a message again although this copy was accepted.
@@ -173,6 +223,7 @@ mod tests {
     fn i09_a_kill_or_a_stop_excuses_only_what_was_unacknowledged() {
         let plan = Plan {
             faults: Vec::new(),
+            messages: Vec::new(),
             ..Plan::of(0)
         };
         let begun = Instant::now();

@@ -39,8 +39,10 @@ pub fn judge_group(
         around,
         begun: times.begun,
         source: around.brokers[SOURCE].with_record(Record::clone),
+        early_dead_letters: Vec::new(),
         findings: Vec::new(),
     };
+    judge.find_early_dead_letters();
     judge.nothing_is_stranded();
     judge.only_absent_members_are_drained();
     judge.nothing_moves_in_vain();
@@ -75,6 +77,7 @@ struct GroupJudge<'a> {
     around: &'a Surroundings,
     begun: Instant,
     source: Record,
+    early_dead_letters: Vec<u64>,
     findings: Vec<Finding>,
 }
 
@@ -83,12 +86,25 @@ impl GroupJudge<'_> {
         self.findings.push(Finding::new(promise, seen));
     }
 
+    /// With little memory, a member can defer only a few messages of a refused topic.
+    fn find_early_dead_letters(&mut self) {
+        let refuses = self.plan.has(|it| matches!(it, Trouble::Denied(..)));
+        if refuses && self.plan.cache_limit.is_some() {
+            self.early_dead_letters = self.around.database.dead_letters();
+        }
+        let findings = self.early_dead_letters.iter().map(|number| {
+            let finding = Finding::new("I04", format!("{number} is a dead letter"));
+            finding.unless(Some(Exception::DeadLetterEarly))
+        });
+        self.findings.extend(findings);
+    }
+
     /// I07, I13: every message arrives, and no member has dropped one.
     fn everything_arrives(&mut self, binding: &Binding, copies: &Copies<'_>) {
         let (name, messages) = (binding.name, self.plan.messages.iter());
         let numbers = messages.filter_map(|(_, publish)| number_of(&publish.payload));
         let mut missing: Vec<_> = numbers.chain(self.plan.witnesses()).collect();
-        missing.retain(|number| !copies.contains_key(number));
+        missing.retain(|it| !copies.contains_key(it) && !self.early_dead_letters.contains(it));
         if !missing.is_empty() {
             let missing = few(&missing);
             self.find("I07", format!("binding {name}: {missing} have not arrived"));
@@ -102,7 +118,9 @@ impl GroupJudge<'_> {
     /// I11: neither the source nor the database has a message left, whoever owns it.
     fn nothing_is_stranded(&mut self) {
         let mut places = self.around.brokers[SOURCE].unacknowledged();
-        places.insert("the database".to_owned(), self.around.database.stored());
+        let mut stored = self.around.database.stored();
+        stored.retain(|number| !self.early_dead_letters.contains(number));
+        places.insert("the database".to_owned(), stored);
         for (place, left) in places.iter().filter(|(_, left)| !left.is_empty()) {
             self.find("I11", format!("{} are stranded in {place}", few(left)));
         }
@@ -160,6 +178,7 @@ impl GroupJudge<'_> {
         for condition in bridge.present_conditions() {
             let has_cause = match condition.kind {
                 ConditionType::DestinationDown => is_cut_off,
+                ConditionType::DeadLetters => !self.early_dead_letters.is_empty(),
                 ConditionType::ClientIdTaken => was_displaced,
                 ConditionType::RetainedRecordsFull => self.plan.cache_limit.is_some(),
                 _ => false,

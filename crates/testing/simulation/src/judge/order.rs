@@ -149,11 +149,13 @@ impl Judge<'_> {
                 continue;
             }
             // If the power is cut during the write of a batch, only the later part of the batch may
-            // remain on disk. Then the source sends the whole batch again.
+            // remain on disk. Then the source sends the whole batch again, and the bridge leaves out the
+            // messages of QoS 2 that it has.
+            let comes_again = |later: &Arrival| later.number == Some(newer);
             let is_torn = plan.has(|trouble| matches!(trouble, Trouble::PowerCut(_)))
-                && self.arrivals[index..]
-                    .iter()
-                    .any(|later| later.number == Some(newer));
+                && (self.arrivals[index..].iter().any(comes_again)
+                    || (self.histories.get(&newer))
+                        .is_some_and(|it| it.publish.qos == 2 && it.sent_once.is_none()));
             let has_expired = self.expires(number).is_some_and(|end| end <= arrival.at);
             // A replay is the first arrival of a value that the source had dropped.
             let source = &self.around.brokers[SOURCE];

@@ -61,6 +61,12 @@ pub async fn judge_way_back(
     // If the power is cut during the write of a batch, only its later part may remain on disk. Then the
     // broker sends the whole batch again.
     let is_torn = plan.has(|trouble| matches!(trouble, Trouble::PowerCut(_)));
+    let is_left_out_as_repeat = |number: u64| {
+        let mut messages = back.messages.iter();
+        messages.any(|(_, it)| it.qos == 2 && number_of(&it.payload) == Some(number))
+            && around.brokers[back.host]
+                .with_record(|record| record.sent.get(&number).is_some_and(|it| it.len() > 1))
+    };
     for (index, arrival) in arrivals.iter().enumerate() {
         let Some(number) = arrival
             .number
@@ -70,8 +76,10 @@ pub async fn judge_way_back(
         };
         arrived.insert(number, arrival.at);
         let before = newest.insert(&arrival.topic, number);
-        let comes_again =
-            |newer: &u64| arrivals[index..].iter().any(|it| it.number == Some(*newer));
+        let comes_again = |newer: &u64| {
+            arrivals[index..].iter().any(|it| it.number == Some(*newer))
+                || is_left_out_as_repeat(*newer)
+        };
         if let Some(before) = before.filter(|before| *before > number) {
             let excuse = Exception::first_of([
                 (is_torn && comes_again(&before), Exception::OrderRedelivered),

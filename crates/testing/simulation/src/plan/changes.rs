@@ -115,6 +115,7 @@ impl Plan {
             source_limit: 100_000,
             protocols: [draw.pick(&protocols), draw.pick(&protocols)],
             connections: None,
+            last_packet_id: None,
             max_packet_size: None,
             links: BTreeMap::from([(SOURCE, source)]),
             bindings: Vec::new(),

@@ -144,6 +144,7 @@ impl Plan {
             source_limit: 100_000,
             protocols: [ProtocolLevel::V5, ProtocolLevel::V311],
             connections: None,
+            last_packet_id: None,
             max_packet_size: None,
             links: BTreeMap::new(),
             bindings,

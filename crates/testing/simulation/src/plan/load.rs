@@ -215,6 +215,7 @@ impl Bottleneck {
             source_limit: DEFAULT_QUEUE,
             protocols: [protocol, ProtocolLevel::V5],
             connections: None,
+            last_packet_id: None,
             max_packet_size: None,
             links: BTreeMap::from([
                 (SOURCE, near),

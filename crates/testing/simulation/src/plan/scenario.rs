@@ -185,12 +185,22 @@ pub(super) mod messages {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::{BATCHING, CHANGING, GROUPING, METERING, STEPPING, TWO_WAY, WAY_BACK};
+    use crate::plan::{
+        BATCHING, CHANGING, EXACTLY_ONCE, GROUPING, METERING, STEPPING, TWO_WAY, WAY_BACK,
+    };
 
     #[test]
     fn every_kind_of_world_can_be_kept_as_a_scenario() {
         for first in [
-            0, WAY_BACK, CHANGING, BATCHING, STEPPING, METERING, GROUPING, TWO_WAY,
+            0,
+            WAY_BACK,
+            CHANGING,
+            BATCHING,
+            STEPPING,
+            METERING,
+            GROUPING,
+            TWO_WAY,
+            EXACTLY_ONCE,
         ] {
             for plan in (first..first + 24).map(Plan::of) {
                 let read = Plan::from_scenario(&plan.to_scenario()).unwrap();

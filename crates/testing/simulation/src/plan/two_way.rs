@@ -234,6 +234,7 @@ impl Plan {
             source_limit: 100_000,
             protocols: [protocols[1]; 2],
             connections: None,
+            last_packet_id: None,
             max_packet_size: None,
             links: [].into(),
             bindings: Vec::new(),

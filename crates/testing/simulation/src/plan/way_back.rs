@@ -41,10 +41,12 @@ impl Plan {
             times.extend(before.map(|before| fault.at.saturating_sub(before)));
         }
         times.sort_unstable();
+        // The judge of a world under load counts the writes, and QoS 2 always needs some.
+        let highest_qos = if self.bottleneck.is_some() { 1 } else { 2 };
         let messages = (FIRST_NUMBER..).zip(times).map(|(number, at)| {
             let topic = format!("c/{}", draw.between(0, 2));
             let publish = RawPublish::new(topic, number.to_string());
-            (at, publish.qos(draw.pick(&[1, 2])))
+            (at, publish.qos(draw.pick(&[1, 2]).min(highest_qos)))
         });
         let messages = messages.collect();
         let binding = Binding {

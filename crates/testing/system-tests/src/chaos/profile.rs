@@ -56,6 +56,8 @@ pub enum Profile {
     MeterReplicas,
     /// Like plain, with four connections to the destination
     Connections,
+    /// Like replicas, with QoS 2
+    Qos2Replicas,
 }
 
 /// A process of a run. The bridge reaches each server over a line of its own.
@@ -98,14 +100,19 @@ impl Profile {
         match self {
             Self::FanOut => &[Bridge, Plant, Cloud, Mirror],
             Self::Bundles => &[Bridge, Peer, Plant, Cloud, Mirror],
-            Self::Replicas | Self::MeterReplicas => &[Bridge, Peer, Plant, Cloud, Database],
+            Self::Replicas | Self::MeterReplicas | Self::Qos2Replicas => {
+                &[Bridge, Peer, Plant, Cloud, Database]
+            }
             _ => &[Bridge, Plant, Cloud],
         }
     }
 
     /// Whether two replicas share one queue.
     pub const fn has_replicas(self) -> bool {
-        matches!(self, Self::Replicas | Self::MeterReplicas)
+        matches!(
+            self,
+            Self::Replicas | Self::MeterReplicas | Self::Qos2Replicas
+        )
     }
 
     pub(crate) const fn has_meters(self) -> bool {
@@ -135,7 +142,11 @@ impl Profile {
     }
 
     pub(crate) fn qos(self) -> u8 {
-        if self == Self::Qos2 { 2 } else { 1 }
+        if matches!(self, Self::Qos2 | Self::Qos2Replicas) {
+            2
+        } else {
+            1
+        }
     }
 
     /// How many messages can be unanswered on the connections to `node`.
@@ -218,13 +229,15 @@ impl Profile {
         let address = json!({ "address": "site/{topic}" });
         let other =
             |field: &str| json!({ "session": "cloud", field: "readings", "headers": address });
+        if self.qos() == 2 {
+            up["from"]["qos"] = json!(2);
+        }
         match self {
-            Self::Plain | Self::Meters => {}
+            Self::Plain | Self::Qos2 | Self::Meters => {}
             Self::Mqtt311 => {
                 sessions["plant"]["protocol"] = json!("3.1.1");
                 sessions["cloud"]["protocol"] = json!("3.1.1");
             }
-            Self::Qos2 => up["from"]["qos"] = json!(2),
             Self::Connections => sessions["cloud"]["connections"] = json!(CONNECTIONS),
             Self::Outbox => up["delivery"] = json!("outbox"),
             Self::FanOut => {
@@ -260,7 +273,7 @@ impl Profile {
                 up["bindings"]["cloud"]["batch"] =
                     json!({ "topic": "bundles", "max_messages": BUNDLE, "linger": "200ms" });
             }
-            Self::Replicas | Self::MeterReplicas => {
+            Self::Replicas | Self::MeterReplicas | Self::Qos2Replicas => {
                 sessions["plant"]["session_mode"] = json!("exclusive");
                 sessions["cloud"]["session_mode"] = json!("exclusive");
                 config["store"] = json!({ "postgres": { "url": database(Node::Database) } });

@@ -80,6 +80,7 @@ fn delivery(claim: UnackedDelivery, qos: QoS, taken: DeliveredMessage) -> Delive
         received: taken.received,
         redelivered: taken.redelivered,
         replay: None,
+        exchange: None,
         acknowledge: Receipt::new(MemoryAckHandle(Some(claim))),
     }
 }

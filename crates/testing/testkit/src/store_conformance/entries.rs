@@ -27,6 +27,7 @@ pub(super) fn message(number: u8) -> Arc<StoredMessage> {
         id: id(number),
         cause: None,
         original: None,
+        exchange: None,
         stage: MessageStage::Ready,
         session: Name::parse("plant").unwrap(),
         received: Timestamp::from_millis(1_000 + u64::from(number)),

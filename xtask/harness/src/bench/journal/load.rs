@@ -46,6 +46,7 @@ impl JournalLoad {
                 id: MessageId::new(Timestamp::from_millis(number), [7; 10]),
                 cause: None,
                 original: None,
+                exchange: None,
                 stage: MessageStage::Ready,
                 session: session.clone(),
                 received: Timestamp::from_millis(number),

@@ -245,7 +245,7 @@ impl<'a> FlowJudge<'a> {
                 () if self.plan.profile == Profile::Connections && !is_late_in_topic => {
                     Some(Exception::OrderByKey)
                 }
-                () if self.plan.profile == Profile::Qos2 && sent.retain && !is_late_in_topic => {
+                () if self.plan.profile.qos() == 2 && sent.retain && !is_late_in_topic => {
                     Some(Exception::OrderRetainedQos2)
                 }
                 () => is_suspect.then_some(Exception::OrderSuspectedRefusal),
@@ -361,7 +361,8 @@ impl<'a> FlowJudge<'a> {
                     let mut copies = self.arrivals.iter().filter(|(other, _)| other == number);
                     let again = copies.rfind(|(_, it)| it.at.is_some_and(|at| at <= fault.start));
                     let arrived = self.arrived_by(*number, again.map_or(receipt, |(_, it)| it));
-                    let is_recent = arrived.is_none_or(|at| since <= at + margin);
+                    let is_recent = arrived
+                        .is_none_or(|at| since <= at + margin || self.may_end_later(at, fault));
                     // The trail is written at the very end of a stop.
                     let fails_meanwhile = self.faults.iter().any(|other| {
                         other.node == Node::Database
@@ -380,6 +381,18 @@ impl<'a> FlowJudge<'a> {
             });
             judgement.record(Anomaly::NotInTrail, excuse, self.describe(*number));
         }
+    }
+
+    /// Whether the PUBCOMP for a message that has `arrived` was lost before `fault`. The bridge records such a
+    /// message when it repeats the PUBREL, and the receiver does not see that.
+    fn may_end_later(&self, arrived: Duration, fault: &TimedFault) -> bool {
+        let cuts_the_answer = |other: &TimedFault| {
+            other.node == self.flow.to
+                && interruptions(other) > 0
+                && other.start < fault.start
+                && (other.start.saturating_sub(MARGIN)..other.end + MARGIN).contains(&arrived)
+        };
+        self.plan.profile.qos() == 2 && self.faults.iter().any(cuts_the_answer)
     }
 
     /// No message that is published during a pause arrives before its end, whichever replica is active.

@@ -5,6 +5,8 @@
 //! source has sent again, and of the messages whose delivery was not yet on disk.
 //! A lost connection to the source explains one copy for each time that the source has sent a
 //! message again.
+//!
+//! None of this explains a copy of QoS 2, while the brokers and the store keep their state (I39).
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -41,7 +43,11 @@ impl FlowJudge<'_> {
             let is_replay = self.may_replay(sent, receipt) && *replays < max_replays;
             *replays += u64::from(is_replay);
             let mut excuse = is_replay.then_some(Exception::DuplicateRetainedReplay);
-            for (index, fault) in self.faults.iter().enumerate() {
+            let faults = self.faults.iter().enumerate();
+            let may_explain = |fault: &TimedFault| {
+                self.plan.profile.qos() < 2 || sent.retain || self.suspends_exactly_once(fault)
+            };
+            for (index, fault) in faults.filter(|(_, it)| may_explain(it)) {
                 let (exception, left) = &mut budgets[index];
                 let copies = explained.entry((*number, index)).or_default();
                 let margin = MARGIN + self.plan.slack;
@@ -62,6 +68,20 @@ impl FlowJudge<'_> {
             let message = self.describe(*number);
             let example = format_args!("{message}, and again at {:.1?}", receipt.at);
             judgement.record(Anomaly::Doubled, excuse, example);
+        }
+    }
+
+    /// Whether I39 does not hold around `fault`: a broker or the store loses state, or two subscriptions overlap.
+    fn suspends_exactly_once(&self, fault: &TimedFault) -> bool {
+        let is_disk_full = |other: &TimedFault| {
+            other.kind == FaultKind::DiskFull
+                && other.start <= fault.end
+                && fault.start <= other.end + RECORD_DELAY + self.plan.short_slack()
+        };
+        match fault.kind {
+            FaultKind::Move | FaultKind::Replace => true,
+            _ if self.ends_bridge(fault) => self.faults.iter().any(is_disk_full),
+            kind => matches!(kind, FaultKind::Kill | FaultKind::Stop),
         }
     }
 

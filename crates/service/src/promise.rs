@@ -1,0 +1,143 @@
+//! Says how often the messages of a binding arrive (I39).
+
+use std::fmt;
+
+use bridge_core::{BindingKey, Name, QoS};
+use bridge_runtime::{BindingSpec, RouteSpec};
+use bridge_transport_kit::Roles;
+
+use crate::config::Config;
+
+/// How often a message that was published with the QoS of its route arrives at the destination of a binding.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Promise {
+    /// A side uses QoS 0.
+    AtMostOnce,
+    /// The text says why not exactly once, if the route asks for QoS 2.
+    AtLeastOnce(Option<String>),
+    /// Also after lost connections, stops, kills and failovers.
+    ExactlyOnce,
+}
+
+impl Promise {
+    /// The promise of a binding of `route`.
+    pub fn of(config: &Config, route: &RouteSpec, binding: &BindingSpec) -> Self {
+        let has_qos = |session| config.identities.contains_key(session);
+        let received = asked_qos(route).filter(|_| has_qos(&route.source));
+        let sent = binding
+            .qos
+            .filter(|_| has_qos(&binding.sink) && binding.bundling().is_none());
+        if [received, sent].contains(&Some(QoS::AtMostOnce)) {
+            return Self::AtMostOnce;
+        }
+        if received != Some(QoS::ExactlyOnce) {
+            return Self::AtLeastOnce(None);
+        }
+        let obstacle = obstacle_at(config, &route.source)
+            .or_else(|| obstacle_of_binding(config, binding))
+            .or_else(|| obstacle_of_route(route, binding).map(str::to_owned));
+        obstacle.map_or(Self::ExactlyOnce, |why| Self::AtLeastOnce(Some(why)))
+    }
+
+    /// The promise of each binding, in the order of the configuration.
+    pub fn of_all(config: &Config) -> impl Iterator<Item = (BindingKey, Self)> {
+        config.routes.iter().flat_map(move |route| {
+            let promises = route.bindings.iter().map(|it| Self::of(config, route, it));
+            route.keys().zip(promises)
+        })
+    }
+
+    /// Why a route that asks for QoS 2 cannot have it.
+    pub fn reason(&self) -> Option<&str> {
+        match self {
+            Self::AtLeastOnce(why) => why.as_deref(),
+            Self::AtMostOnce | Self::ExactlyOnce => None,
+        }
+    }
+
+    /// The promise without its reason.
+    pub const fn as_str(&self) -> &'static str {
+        match self {
+            Self::AtMostOnce => "at most once",
+            Self::AtLeastOnce(_) => "at least once",
+            Self::ExactlyOnce => "exactly once",
+        }
+    }
+}
+
+impl fmt::Display for Promise {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.reason() {
+            Some(why) => write!(f, "{}, because {why}", self.as_str()),
+            None => f.write_str(self.as_str()),
+        }
+    }
+}
+
+/// Whether the store keeps the QoS 2 exchanges of a session. That does not depend on steps or on a move, so such
+/// an edit leaves the session connected.
+pub(crate) fn keeps_exchanges(config: &Config, session: &Name) -> bool {
+    let can_keep = |session: &Name| obstacle_at(config, session).is_none();
+    let mut routes = config
+        .routes
+        .iter()
+        .filter(|it| asked_qos(it) == Some(QoS::ExactlyOnce));
+    routes.any(|route| {
+        route.bindings.iter().any(|binding| {
+            route.sources().any(|source| {
+                (source == session || binding.sink == *session)
+                    && can_keep(source)
+                    && obstacle_of_binding(config, binding).is_none()
+            })
+        })
+    })
+}
+
+fn asked_qos(route: &RouteSpec) -> Option<QoS> {
+    route.subscriptions.iter().map(|asked| asked.qos).max()
+}
+
+fn obstacle_at(config: &Config, name: &Name) -> Option<String> {
+    let info = config.sessions.get(name).map(|it| it.info(Roles::SOURCE));
+    let has_shared_queue = config.shared_queue().is_some();
+    let why = match info.filter(|_| config.identities.contains_key(name)) {
+        None => "is not MQTT",
+        Some(info) => info.exactly_once_obstacle.or(
+            match (config.is_exclusive(name), has_shared_queue) {
+                (true, false) => Some(
+                    "is exclusive, but the replicas do not share their queue with `store.postgres`",
+                ),
+                (false, true) => Some("is not exclusive, which `store.postgres` needs for that"),
+                _ => None,
+            },
+        )?,
+    };
+    Some(format!("the session `{name}` {why}"))
+}
+
+fn obstacle_of_binding(config: &Config, binding: &BindingSpec) -> Option<String> {
+    obstacle_at(config, &binding.sink).or_else(|| {
+        let why = match binding.qos {
+            _ if binding.bundling().is_some() => "the binding sends bundles",
+            Some(QoS::AtMostOnce | QoS::AtLeastOnce) => "the binding has a lower `qos`",
+            Some(QoS::ExactlyOnce) | None => return None,
+        };
+        Some(why.to_owned())
+    })
+}
+
+fn obstacle_of_route(route: &RouteSpec, binding: &BindingSpec) -> Option<&'static str> {
+    if route.is_shared() {
+        Some("the broker may give a message of a `$share` subscription to two replicas")
+    } else if route.moved_from.is_some() {
+        Some("both sessions can get a message while the route has `moved_from`")
+    } else if !route.unpack.is_empty() {
+        Some("the route unpacks bundles")
+    } else if route.state_queue().is_some() {
+        Some("a step of the route keeps state across restarts")
+    } else if route.steps_of(binding).any(|it| it.step.splits()) {
+        Some("a step splits the messages")
+    } else {
+        None
+    }
+}
