@@ -323,12 +323,12 @@ fn i18_the_judge_notices_a_replica_that_publishes_after_its_queue_was_adopted() 
 
 #[test]
 fn i18_the_judge_notices_an_exclusive_session_that_writes_without_the_lease() {
-    let [with, without] = with_and_without_fencing(|| {
-        let mut plan = halted_beside_a_spare();
-        (plan.pair, plan.spare) = (true, false);
-        // A session with QoS 2 waits for the store, which refuses a replica without the lease.
-        plan.bindings.iter_mut().for_each(|it| it.qos = Some(1));
-        plan
+    let [with, without] = with_and_without_fencing(|| Plan {
+        pair: true,
+        spare: false,
+        // Otherwise each packet of QoS 2 waits for the store, which refuses a replica without the lease.
+        ephemeral: true,
+        ..halted_beside_a_spare()
     });
     assert!(with.is_empty(), "{with:?}");
     assert!(without.contains(&"I18"), "{without:?}");

@@ -14,6 +14,8 @@ use crate::plan::{Bottleneck, Plan, SOURCE, Trouble};
 
 /// For how many seconds messages may stand still without a condition.
 const MAX_SILENT_SECONDS: usize = 5;
+/// The size of the large messages of a plan, in bytes.
+const LARGE_PAYLOAD: usize = 20_000;
 const SECOND: Duration = Duration::from_secs(1);
 
 /// The conditions of all replicas, at each second at which all of them have answered.
@@ -84,6 +86,7 @@ impl Judge<'_> {
                 && waiting.clone().next().is_some();
             let is_noticeable = stands_still
                 && !self.lease_may_be_valid(at)
+                && !self.looks_like_a_long_transfer(at, conditions)
                 && waiting.any(|(_, acknowledged, _)| {
                     acknowledged.is_some_and(|then| then < at) || !self.source_is_silent(at)
                 });
@@ -99,6 +102,16 @@ impl Judge<'_> {
                 self.find_unless(excuse, "I32", seen);
             }
         }
+    }
+
+    /// The bridge cannot tell a silent line from a slow one while a large message is on its way. It says so.
+    fn looks_like_a_long_transfer(&self, at: Instant, conditions: &[Condition]) -> bool {
+        let mut causes = conditions.iter().flat_map(|it| &it.cause);
+        let mut faults = self.during(at, Duration::ZERO);
+        let mut large = (self.arrivals.iter()).filter(|it| it.payload.len() >= LARGE_PAYLOAD);
+        causes.any(|it| it.contains("long transfer"))
+            && faults.any(|it| it.silences(self.binding.host))
+            && large.any(|it| it.at >= at)
     }
 
     /// The bridge cannot tell a source whose packets do not arrive from one without messages.
