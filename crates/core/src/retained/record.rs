@@ -77,10 +77,21 @@ pub enum OfferState {
     Closed,
     /// It has no answer yet.
     Open,
-    /// It has no answer yet, and neither has an earlier one with another payload.
+    /// It has no answer yet. An earlier offer with another payload has none either, or is `Accepted`.
     SeveralOpen,
     /// The broker has accepted it, but may still send a replay of the payload before.
     Accepted,
+    /// The broker has accepted it, but may still send a replay of any of several payloads before.
+    SeveralAccepted,
+}
+
+// === impl OfferState ===
+
+impl OfferState {
+    /// Whether the broker has accepted the offer, and may still send an older replay.
+    pub const fn is_accepted(self) -> bool {
+        matches!(self, Self::Accepted | Self::SeveralAccepted)
+    }
 }
 
 // === impl RetainedKey ===
@@ -212,6 +223,7 @@ impl TwoWayState {
             OfferState::Open,
             OfferState::SeveralOpen,
             OfferState::Accepted,
+            OfferState::SeveralAccepted,
         ];
         Some(Self {
             payload: RetainedDigest::from_number(u64::from_le_bytes(*payload)),

@@ -160,7 +160,7 @@ impl TwoWayTopics {
     pub(crate) fn end_replays(&mut self) {
         self.window = ReplayWindow::default();
         let SessionRecords { all, session, .. } = &self.records;
-        for key in all.find(*session, |it| it.two_way.offer == OfferState::Accepted) {
+        for key in all.find(*session, |it| it.two_way.offer.is_accepted()) {
             self.records.update(key, forget_replaced);
         }
     }
@@ -291,7 +291,7 @@ impl TwoWayTopics {
         let is_abandoned = is_open && record.sequence <= self.started;
         let is_replaced = match state.offer {
             OfferState::Open | OfferState::SeveralOpen => !is_abandoned,
-            OfferState::Accepted => true,
+            OfferState::Accepted | OfferState::SeveralAccepted => true,
             OfferState::Closed => {
                 state.origin == RetainedOrigin::Bridge
                     && state.payload != Some(value.payload)

@@ -37,7 +37,7 @@ pub(super) enum Provenance {
 
 /// No replay of the payload before an accepted one can come any more.
 pub(super) fn forget_replaced(state: &mut TwoWayState) {
-    if state.offer == OfferState::Accepted {
+    if state.offer.is_accepted() {
         (state.payload, state.offer) = (state.pending.take(), OfferState::Closed);
     }
 }
@@ -45,13 +45,18 @@ pub(super) fn forget_replaced(state: &mut TwoWayState) {
 impl TwoWayValue {
     /// The bridge is about to publish this message. Returns the number for [`Self::answered`].
     pub(super) fn offered(self, state: &mut TwoWayState) -> u8 {
+        if self.is_accepted(*state) {
+            return state.number;
+        }
+        let is_first = state.offer == OfferState::Closed;
         forget_replaced(state);
         let is_repeat = self.provenance(*state) == Provenance::Own
             && (state.pending.is_none() || state.offer != OfferState::Closed);
         if !(is_repeat || state.is_contested) {
-            state.offer = match state.offer {
-                OfferState::Closed | OfferState::Accepted => OfferState::Open,
-                OfferState::Open | OfferState::SeveralOpen => OfferState::SeveralOpen,
+            state.offer = if is_first {
+                OfferState::Open
+            } else {
+                OfferState::SeveralOpen
             };
             state.pending = Some(self.payload);
             state.number = state.number.wrapping_add(1);
@@ -62,6 +67,9 @@ impl TwoWayValue {
     /// The broker has answered the offer with this `number`. A refused payload stays pending, because it
     /// shows that the message of the broker is outdated.
     pub(super) fn answered(self, state: &mut TwoWayState, number: u8, is_accepted: bool) {
+        if self.is_accepted(*state) {
+            return;
+        }
         forget_replaced(state);
         let is_latest = state.number == number && state.pending == Some(self.payload);
         if state.is_contested {
@@ -73,7 +81,11 @@ impl TwoWayValue {
         }
         if is_latest && is_accepted && state.origin == RetainedOrigin::Bridge {
             // The next process may get a replay of the payload before, so the record keeps it for now.
-            (state.offer, state.receivers) = (OfferState::Accepted, self.partners);
+            state.offer = match state.offer {
+                OfferState::SeveralOpen => OfferState::SeveralAccepted,
+                _ => OfferState::Accepted,
+            };
+            state.receivers = self.partners;
             return;
         }
         if is_latest {
@@ -129,7 +141,7 @@ impl TwoWayValue {
                 OfferState::Closed => is_own && state.pending.is_some(),
                 OfferState::Open | OfferState::Accepted => is_known,
                 // The record has only the latest of these payloads.
-                OfferState::SeveralOpen => true,
+                OfferState::SeveralOpen | OfferState::SeveralAccepted => true,
             };
             if is_replaced {
                 return Provenance::Outdated;
@@ -153,6 +165,11 @@ impl TwoWayValue {
     pub(super) fn is_needed_echo(self, state: TwoWayState) -> bool {
         state.pending.is_none_or(|latest| latest == self.payload)
             && self.provenance(state) != Provenance::Forwarded
+    }
+
+    /// Whether the broker has accepted this payload, and may still send an older replay.
+    fn is_accepted(self, state: TwoWayState) -> bool {
+        state.offer.is_accepted() && self.is(state.pending) && !state.is_contested
     }
 
     fn is(self, payload: Option<RetainedDigest>) -> bool {

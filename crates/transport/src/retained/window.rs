@@ -73,7 +73,8 @@ impl ReplayWindow {
     }
 
     /// The replay that `value` may be, if one has not come yet. That is the oldest one whose record explains
-    /// `value`, because a SUBSCRIBE may bring none. A repeated message may be the last replay again.
+    /// `value`, because a SUBSCRIBE may bring none. A repeated message may be the last replay again, or a
+    /// further one that an earlier process has asked for.
     pub(super) fn next(
         &self,
         topic: &Topic,
@@ -82,7 +83,11 @@ impl ReplayWindow {
         is_repeated: bool,
     ) -> Option<ExpectedReplay> {
         let first = self.arrived.get(&value.key.topic).map_or(0, |last| {
-            let is_same = is_repeated && last.payload == short_payload(value);
+            let is_own = matches!(
+                value.provenance(present),
+                Provenance::Own | Provenance::Outdated
+            );
+            let is_same = is_repeated && (last.payload == short_payload(value) || is_own);
             last.request as usize + usize::from(!is_same)
         });
         let mut open = self.filters.matching(topic);

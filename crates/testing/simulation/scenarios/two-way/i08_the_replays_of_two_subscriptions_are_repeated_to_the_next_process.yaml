@@ -18,7 +18,7 @@ protocols:
 - "V311"
 - "V311"
 receive_maximum: 1000
-seed: 7000001419
+seed: 7000001156
 segment_bytes: 65536
 shared: true
 source_limit: 100000
