@@ -80,6 +80,9 @@ struct LoadArgs {
     /// Let each message pass a filter and a transform. Needs --brokers minimal
     #[arg(long, conflicts_with = "payload")]
     steps: bool,
+    /// The QoS of the messages. QoS 2 needs Mosquitto as brokers
+    #[arg(long, default_value_t = 1, value_parser = value_parser!(u8).range(1..=2))]
+    qos: u8,
     /// The size of a payload in bytes
     #[arg(long, default_value_t = 256, value_parser = value_parser!(u32).range(16..=1 << 20))]
     payload: u32,
@@ -182,6 +185,9 @@ fn loads(args: &LoadArgs) -> Result<Vec<(Load, Vec<Contender>)>> {
     {
         bail!("--routes, --fan-out and --steps need --brokers minimal");
     }
+    if args.qos == 2 && args.brokers == BrokerKind::Minimal {
+        bail!("the minimal brokers have no QoS 2: leave out --brokers minimal");
+    }
     let load = |&window: &u16| {
         let most = args.rtt.map(|_| MOST_WINDOWS * u64::from(window));
         let load = Load {
@@ -194,6 +200,7 @@ fn loads(args: &LoadArgs) -> Result<Vec<(Load, Vec<Contender>)>> {
             routes: args.routes,
             fan_out: args.fan_out,
             steps: args.steps,
+            qos: args.qos,
         };
         let able = contenders.iter().filter(|it| it.can_run(load));
         let able: Vec<_> = able.copied().collect();

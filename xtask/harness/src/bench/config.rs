@@ -42,7 +42,7 @@ pub(super) fn bridging(way: Way) -> MosquittoBuilder {
                 builder
                     .config_line(format!("connection {name}"))
                     .config_line(format!("address 127.0.0.1:{port}"))
-                    .config_line(format!("topic {FILTER} {direction} 1"))
+                    .config_line(format!("topic {FILTER} {direction} {}", way.load.qos))
                     .config_line("bridge_protocol_version mqttv50")
                     .config_line("cleansession false")
                     .config_line("notifications false")
@@ -92,9 +92,10 @@ impl BridgeConfig {
         for route in 0..way.load.routes {
             let _ = writeln!(
                 yaml,
-                "  bench-{route}:\n    from: {{ session: source, topics: [\"{}\"], qos: 1 }}\n    \
+                "  bench-{route}:\n    from: {{ session: source, topics: [\"{}\"], qos: {} }}\n    \
                  delivery: {delivery}",
-                filter_of(route)
+                filter_of(route),
+                way.load.qos
             );
             if way.load.steps {
                 let _ = writeln!(yaml, "    steps: {STEPS}");

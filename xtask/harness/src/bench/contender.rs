@@ -74,11 +74,11 @@ impl Contender {
         !matches!(self, Self::Mosquitto | Self::Relay)
     }
 
-    /// Only our bridge has steps, and the relay has only one destination.
+    /// Only our bridge has steps, and the relay has only one destination and QoS 1.
     pub(super) const fn can_run(self, load: Load) -> bool {
         match self {
             Self::Mosquitto => !load.steps,
-            Self::Relay => !load.steps && load.fan_out == 1,
+            Self::Relay => !load.steps && load.fan_out == 1 && load.qos == 1,
             _ => true,
         }
     }

@@ -18,6 +18,11 @@ use super::load::Load;
 use super::message::{ExpectedOrder, MessageFormat, Timings};
 use super::passage::Passage;
 
+/// The first bytes of these packets (MQTT 3.1.1 §2.2).
+const PUBACK: u8 = 0x40;
+const PUBREC: u8 = 0x50;
+const PUBREL: u8 = 0x62;
+const PUBCOMP: u8 = 0x70;
 /// The messages are published in groups of this size.
 const CHUNK: u64 = 100;
 /// The most bytes that are encoded before the socket accepts them.
@@ -88,6 +93,11 @@ impl Generator {
             if sent <= arrived + self.load.in_flight() {
                 goal = messages.min(arrived + self.load.in_flight() + CHUNK);
             }
+            // Mosquitto drops messages of QoS 2 beyond its window.
+            let goal = match self.load.qos {
+                2 => goal.min(answered + u64::from(self.load.window)),
+                _ => goal,
+            };
             let now = began.elapsed();
             while sent < goal && self.load.due(sent) <= now && to_source.len() < OUT_BYTES {
                 self.format.put(sent, now, &mut to_source);
@@ -113,9 +123,12 @@ impl Generator {
             let [source, destination] = sockets.map(|socket| socket.revents());
             if readable(source).context("the source")? {
                 from_source.fill(&self.publisher).context("the source")?;
-                from_source.admit(|kind, _| {
-                    ensure!(*kind == 0x40, "the source sent 0x{kind:02x} and no PUBACK");
-                    answered += 1;
+                from_source.admit(|kind, packet_id| {
+                    match *kind {
+                        PUBACK | PUBCOMP => answered += 1,
+                        PUBREC => to_source.extend([PUBREL, 2].iter().chain(&*packet_id)),
+                        _ => bail!("the source sent 0x{kind:02x} and no acknowledgement"),
+                    }
                     Ok(true)
                 })?;
                 from_source.flush(io::sink())?;

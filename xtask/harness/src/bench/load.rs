@@ -45,6 +45,8 @@ pub(super) struct Load {
     pub(super) fan_out: u8,
     /// Whether the payloads are JSON, and each route has a filter and a transform.
     pub(super) steps: bool,
+    /// The QoS from the publisher to the destination broker: 1 or 2. The receiver always uses QoS 1.
+    pub(super) qos: u8,
 }
 
 impl Load {
@@ -59,6 +61,7 @@ impl Load {
         routes: 1,
         fan_out: 1,
         steps: false,
+        qos: 1,
     };
 
     /// The number of topics. The messages take them in turn.

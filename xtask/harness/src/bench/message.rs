@@ -77,7 +77,8 @@ impl MessageFormat {
         };
         let head = |topic| {
             let mut head = Vec::new();
-            RawPublish::new(load.topic(topic), vec![0; load.payload]).put_as(&mut head, protocol);
+            let publish = RawPublish::new(load.topic(topic), vec![0; load.payload]);
+            publish.qos(load.qos).put_as(&mut head, protocol);
             head.truncate(head.len() - load.payload - properties.len() - 2);
             head
         };

@@ -138,12 +138,13 @@ impl Report {
             rate,
             routes,
             fan_out,
+            qos,
             ..
         } = self.load;
         let messages = grouped_count(messages);
         let in_flight = grouped_count(self.load.in_flight());
         let mut text = format!(
-            "{messages} messages a run, {in_flight} in flight, QoS 1, {payload} B payload\n\
+            "{messages} messages a run, {in_flight} in flight, QoS {qos}, {payload} B payload\n\
              window {}, ",
             grouped_count(window.into())
         );
@@ -207,6 +208,7 @@ impl Report {
             "routes": self.load.routes,
             "fan_out": self.load.fan_out,
             "steps": self.load.steps,
+            "qos": self.load.qos,
             "brokers": self.broker,
             "contenders": contenders.collect::<Value>(),
         })

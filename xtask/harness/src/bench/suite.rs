@@ -36,7 +36,7 @@ const REAL_BROKERS: &str = "between Mosquittos";
 
 /// Each load with its name, and the settings of our bridge that run it beside the default ones.
 #[rustfmt::skip]
-const LOADS: [(&str, Load, &[Contender]); 10] = [
+const LOADS: [(&str, Load, &[Contender]); 11] = [
     ("1 route", MINIMAL, &[Untrailed, Archived, Outbox]),
     ("100 routes", Load { routes: 100, messages: 200_000, ..MINIMAL }, &[]),
     ("1,000 routes", Load { routes: 1_000, messages: 100_000, ..MINIMAL }, &[]),
@@ -46,6 +46,7 @@ const LOADS: [(&str, Load, &[Contender]); 10] = [
     ("steps", Load { steps: true, messages: 100_000, ..MINIMAL }, &[]),
     ("1,000 messages/s", Load { rate: Some(1_000), messages: 4_000, ..MINIMAL }, &[Outbox]),
     (REAL_BROKERS, Load { messages: 50_000, ..Load::DEFAULT }, &[Outbox]),
+    ("QoS 2", Load { qos: 2, messages: 30_000, ..Load::DEFAULT }, &[]),
     ("long line", Load { round_trip: Duration::from_millis(100), window: 20, messages: 1_500, ..Load::DEFAULT }, &[Connections]),
 ];
 
