@@ -79,7 +79,7 @@ pub struct SaveProgress {
     /// Whether a packet waits for a write.
     pub is_awaited: bool,
     /// A number that rises with each write.
-    pub saved: u64,
+    pub writes: u64,
     /// Why the latest write has failed.
     pub failure: Option<StoreError>,
 }
@@ -92,7 +92,7 @@ struct ExchangeId {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Direction {
+enum RecordKind {
     Received,
     Sent,
 }
@@ -125,7 +125,7 @@ struct ExchangeTable {
     sent: BTreeMap<ExchangeId, SentRecord>,
     by_entry: BTreeMap<EntryKey, ExchangeId>,
     /// The records that the store has to write again, each with its latest change.
-    unsaved: BTreeMap<(Direction, ExchangeId), ChangeNumber>,
+    unsaved: BTreeMap<(RecordKind, ExchangeId), ChangeNumber>,
     latest: ChangeNumber,
     saved: ChangeNumber,
     /// No packet waits for the changes up to this one. It is beyond `saved` only on a full disk.
@@ -164,6 +164,8 @@ impl QueueDigest {
     }
 }
 
+// === impl SentStage ===
+
 impl SentStage {
     /// Whether the broker may have the message. MQTT cannot abort such an exchange.
     pub const fn has_begun(self) -> bool {
@@ -201,7 +203,7 @@ impl Exchanges {
         let table = self.0.lock();
         SaveProgress {
             is_awaited: table.latest > table.permitted,
-            saved: table.permitted.0,
+            writes: table.permitted.0,
             failure: table.failure.clone(),
         }
     }
@@ -227,7 +229,7 @@ impl Exchanges {
     }
 
     /// The store has read all records. `waits` says whether an entry is queued or deferred; the records of other
-    /// entries are dropped. It must not call this value.
+    /// entries are dropped. `waits` must not call `Exchanges`, because the lock is held.
     pub fn finish_loading(&self, waits: impl Fn(EntryKey) -> bool) {
         let mut table = self.0.lock();
         table.by_entry.retain(|entry, _| waits(*entry));
@@ -282,7 +284,7 @@ impl Exchanges {
         record.map(|it| it.is_written = true).is_some()
     }
 
-    /// That message is durable in `queue`. Call this before the caller of the put gets its answer.
+    /// The message of this exchange is durable in `queue`. Call this before the caller of the put gets its answer.
     pub fn mark_stored(&self, exchange: SourceExchange, queue: QueueDigest) {
         if let Some(record) = self.0.lock().record_of(exchange)
             && !record.queues.contains(&queue)
@@ -324,7 +326,7 @@ impl Exchanges {
         if table.by_entry.is_empty() {
             return;
         }
-        let queue = QueueDigest::of(queue);
+        let (queue, before) = (QueueDigest::of(queue), table.by_entry.len());
         for seqs in seqs {
             let removed = table.by_entry.extract_if(queue.entries(&seqs), |_, _| true);
             for (_, id) in removed.collect::<Vec<_>>() {
@@ -337,7 +339,9 @@ impl Exchanges {
                 }
             }
         }
-        table.wake_sessions();
+        if table.by_entry.len() < before {
+            table.wake_sessions();
+        }
     }
 }
 
@@ -387,13 +391,13 @@ impl ExchangeTable {
 
     fn remove_received(&mut self, id: ExchangeId) {
         if (self.received.remove(&id)).is_some_and(|record| record.is_written) {
-            self.changed(Direction::Received, id);
+            self.changed(RecordKind::Received, id);
         }
     }
 
-    fn changed(&mut self, direction: Direction, id: ExchangeId) -> ChangeNumber {
+    fn changed(&mut self, kind: RecordKind, id: ExchangeId) -> ChangeNumber {
         let change = self.next_change();
-        self.unsaved.insert((direction, id), change);
+        self.unsaved.insert((kind, id), change);
         change
     }
 

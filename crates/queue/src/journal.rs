@@ -373,6 +373,7 @@ impl DeliveryStore for Journal {
         let (binding, seq, change) = match change {
             Move::Defer { binding, seq, info } => (binding, seq, MoveKind::Defer(info)),
             Move::DeadLetter { binding, seq, info } => {
+                // The destination has refused the message, so it may get a new packet id if the move fails.
                 self.shared
                     .exchanges
                     .mark_removed(&binding, [seq.get()..=seq.get()]);

@@ -358,10 +358,7 @@ impl Intake {
     /// Waits until no binding is storing an earlier copy of this message. Only then is it known which bindings
     /// need it (I39).
     async fn until_first_copy_is_stored(&self, repeat: &Delivery) {
-        let is_storing = |exchange| {
-            let bindings = self.router.routes().bindings_for(&repeat.message.topic);
-            bindings.iter().any(|it| it.lock().is_storing(exchange))
-        };
+        let is_storing = |it| self.router.routes().is_storing(&repeat.message.topic, it);
         while repeat.exchange.is_some_and(is_storing) {
             tokio::time::sleep(STORING_CHECK_INTERVAL).await;
         }
@@ -568,14 +565,14 @@ impl Intake {
         let mut stored = StoredMessage::new(id, session, received, delivery.message);
         stored.exchange = delivery.exchange;
         let urgency = self.urgency(state, &stored, &bindings);
-        if let Some(exchange) = delivery.exchange.filter(|_| delivery.redelivered) {
+        if delivery.redelivered && delivery.exchange.is_some() {
             // Steps with a durable state need the repeat, because a crash may have lost their changes.
             let has_state = |it: &Arc<RunningBinding>| {
                 routes
                     .steps_of(it)
                     .is_some_and(|steps| steps.route.state.is_some())
             };
-            bindings.retain(|it| has_state(it) || !it.lock().has_stored(exchange));
+            bindings.retain(|it| has_state(it) || !routes.has_stored(it, &stored));
         }
         if let Some(replay) = &delivery.replay {
             stored.message.qos = replay.qos;

@@ -350,7 +350,7 @@ impl StatusReader {
                 (&spec.queue, usage, trend.arrival_rate(lane, now.monotonic))
             }));
         let saves = self.store.exchanges.progress();
-        (memory.exchanges).update(saves.is_awaited, saves.saved, now.monotonic);
+        (memory.exchanges).update(saves.is_awaited, saves.writes, now.monotonic);
         let mut symptoms = Vec::new();
         let lanes = bindings
             .iter()

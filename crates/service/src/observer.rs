@@ -7,7 +7,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use bridge_core::{BoxFuture, Clock, Name, Replicas, StateStore, Timestamp};
+use bridge_core::{BoxFuture, Clock, LinkState, Name, QoS, Replicas, StateStore, Timestamp};
 use bridge_dlq_admin::{
     BridgeInfo, LeaseStatus, LogEvent, ManagedBridge, NamedToken, ReloadError, ReloadPlan,
     SessionSummary,
@@ -169,12 +169,23 @@ impl Observer {
         found.extend(self.client_ids.symptoms());
         for (session, _, stats) in applied.connections() {
             found.extend(symptoms::losses(session, &stats));
+            if stats.downgraded_subscriptions > 0 {
+                let cause = "the broker grants the subscriptions with a lower QoS";
+                found.extend(symptoms::lowered_qos(&applied.config, session, cause));
+            }
             found.extend(symptoms::takeovers(session, &stats));
             found.extend(symptoms::unexplained_closes(session, &stats));
             let certificate = stats.certificate_expiry.and_then(|expiry| {
                 symptoms::certificate(&format!("session {session}"), expiry, self.clock.wall())
             });
             found.extend(certificate.map(|symptom| symptom.of_session(session)));
+        }
+        for (session, writer) in &applied.writers {
+            if matches!(writer.link(), LinkState::Up { limits, .. } if limits.maximum_qos < QoS::ExactlyOnce)
+            {
+                let cause = "the broker announces a lower Maximum QoS";
+                found.extend(symptoms::lowered_qos(&applied.config, session, cause));
+            }
         }
         for (owner, expiry) in applied.certificates.iter().flat_map(Polled::get) {
             found.extend(symptoms::certificate(&owner, expiry, self.clock.wall()));

@@ -3,16 +3,18 @@
 use std::fmt;
 
 use bridge_core::{BindingKey, Name, QoS};
-use bridge_runtime::{BindingSpec, RouteSpec};
+use bridge_runtime::{BindingSpec, CatchUpOrder, KeepPolicy, RouteSpec};
 use bridge_transport_kit::Roles;
 
 use crate::config::Config;
 
+const LOWER_AT_BINDING: &str = "the binding has a lower `qos`";
+
 /// How often a message that was published with the QoS of its route arrives at the destination of a binding.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Promise {
-    /// A side uses QoS 0.
-    AtMostOnce,
+    /// A side uses QoS 0. The text says why, if the route asks for QoS 2.
+    AtMostOnce(Option<String>),
     /// The text says why not exactly once, if the route asks for QoS 2.
     AtLeastOnce(Option<String>),
     /// Also after lost connections, stops, kills and failovers.
@@ -27,11 +29,16 @@ impl Promise {
         let sent = binding
             .qos
             .filter(|_| has_qos(&binding.sink) && binding.bundling().is_none());
+        let lower_side = match (received, sent) {
+            (Some(QoS::ExactlyOnce), _) => Some(LOWER_AT_BINDING.to_owned()),
+            (Some(_), Some(QoS::ExactlyOnce)) => Some("`from.qos` is not 2".to_owned()),
+            _ => None,
+        };
         if [received, sent].contains(&Some(QoS::AtMostOnce)) {
-            return Self::AtMostOnce;
+            return Self::AtMostOnce(lower_side);
         }
         if received != Some(QoS::ExactlyOnce) {
-            return Self::AtLeastOnce(None);
+            return Self::AtLeastOnce(lower_side);
         }
         let obstacle = obstacle_at(config, &route.source)
             .or_else(|| obstacle_of_binding(config, binding))
@@ -47,18 +54,32 @@ impl Promise {
         })
     }
 
+    /// The bindings that promise exactly once, and need QoS 2 of the broker of `session` for it.
+    pub fn relying_on<'a>(
+        config: &'a Config,
+        session: &'a Name,
+    ) -> impl Iterator<Item = BindingKey> {
+        config.routes.iter().flat_map(move |route| {
+            let bindings = route.keys().zip(&route.bindings);
+            bindings.filter_map(move |(key, binding)| {
+                let is_used = [&route.source, &binding.sink].contains(&session);
+                (is_used && Self::of(config, route, binding) == Self::ExactlyOnce).then_some(key)
+            })
+        })
+    }
+
     /// Why a route that asks for QoS 2 cannot have it.
     pub fn reason(&self) -> Option<&str> {
         match self {
-            Self::AtLeastOnce(why) => why.as_deref(),
-            Self::AtMostOnce | Self::ExactlyOnce => None,
+            Self::AtMostOnce(why) | Self::AtLeastOnce(why) => why.as_deref(),
+            Self::ExactlyOnce => None,
         }
     }
 
     /// The promise without its reason.
     pub const fn as_str(&self) -> &'static str {
         match self {
-            Self::AtMostOnce => "at most once",
+            Self::AtMostOnce(_) => "at most once",
             Self::AtLeastOnce(_) => "at least once",
             Self::ExactlyOnce => "exactly once",
         }
@@ -107,7 +128,7 @@ fn obstacle_at(config: &Config, name: &Name) -> Option<String> {
                 (true, false) => Some(
                     "is exclusive, but the replicas do not share their queue with `store.postgres`",
                 ),
-                (false, true) => Some("is not exclusive, which `store.postgres` needs for that"),
+                (false, true) => Some("has to be exclusive with `store.postgres`"),
                 _ => None,
             },
         )?,
@@ -119,7 +140,11 @@ fn obstacle_of_binding(config: &Config, binding: &BindingSpec) -> Option<String>
     obstacle_at(config, &binding.sink).or_else(|| {
         let why = match binding.qos {
             _ if binding.bundling().is_some() => "the binding sends bundles",
-            Some(QoS::AtMostOnce | QoS::AtLeastOnce) => "the binding has a lower `qos`",
+            _ if binding.catch_up.order == CatchUpOrder::LiveFirst => {
+                "the binding has `catch_up.order: live_first`"
+            }
+            _ if binding.queue.keep == KeepPolicy::Newest => "the binding has `queue.keep: newest`",
+            Some(QoS::AtMostOnce | QoS::AtLeastOnce) => LOWER_AT_BINDING,
             Some(QoS::ExactlyOnce) | None => return None,
         };
         Some(why.to_owned())

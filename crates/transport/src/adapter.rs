@@ -57,6 +57,8 @@ impl Session for SessionConfig {
                 Some("is ephemeral")
             } else if self.connections > 1 {
                 Some("has several `connections`")
+            } else if !self.brokers.rest.is_empty() {
+                Some("has several brokers in `url`")
             } else {
                 (self.limits.highest_qos() < bridge_core::QoS::ExactlyOnce)
                     .then_some("is declared to have no QoS 2")

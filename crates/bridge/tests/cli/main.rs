@@ -130,6 +130,7 @@ sessions:
   shop: { url: 'mqtt://shop', client_id: a }
   office: { url: 'mqtt://office', client_id: b }
   screen: { url: 'mqtt://screen', client_id: c, session_mode: ephemeral }
+  spare: { url: ['mqtt://east', 'mqtt://west'], client_id: d }
 routes:
   orders:
     from: { session: shop, topics: ['orders/#'], qos: 2 }
@@ -138,9 +139,11 @@ routes:
       screen: { session: screen }
       copy: { session: office, add_prefix: copy/, qos: 1 }
       ticker: { session: screen, add_prefix: ticker/, qos: 0 }
+      live: { session: office, add_prefix: live/, catch_up: { order: live_first } }
+      spare: { session: spare }
   readings:
     from: { session: shop, topics: ['readings/#'], qos: 1 }
-    bindings: { office: { session: office } }
+    bindings: { office: { session: office }, raised: { session: screen, qos: 2 } }
 ",
     );
     let said = said(&bridge(folder.path(), &["check"]));
@@ -148,7 +151,10 @@ routes:
         "exactly once: orders/office",
         "at least once, because the session `screen` is ephemeral: orders/screen",
         "at least once, because the binding has a lower `qos`: orders/copy",
-        "at most once: orders/ticker",
+        "at most once, because the binding has a lower `qos`: orders/ticker",
+        "at least once, because the binding has `catch_up.order: live_first`: orders/live",
+        "at least once, because the session `spare` has several brokers in `url`: orders/spare",
+        "at least once, because `from.qos` is not 2: readings/raised",
         "at least once: readings/office",
     ] {
         assert!(said.contains(&format!("    {line}\n")), "{line}: {said}");

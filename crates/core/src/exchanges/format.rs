@@ -1,7 +1,7 @@
 //! The records of exchanges as bytes. `docs/src/journal-format.md` has the table.
 
 use super::{
-    ChangeNumber, Direction, ExchangeId, ExchangeTable, QueueDigest, SentRecord, SentStage,
+    ChangeNumber, ExchangeId, ExchangeTable, QueueDigest, RecordKind, SentRecord, SentStage,
     SourceExchange,
 };
 use crate::Seq;
@@ -55,14 +55,14 @@ pub(super) fn snapshot(table: &ExchangeTable) -> Vec<u8> {
 
 pub(super) fn changes(table: &ExchangeTable, after: ChangeNumber) -> Vec<u8> {
     let mut out = Vec::new();
-    for (&(direction, id), _) in table.unsaved.iter().filter(|(_, it)| **it > after) {
-        match direction {
+    for (&(kind, id), _) in table.unsaved.iter().filter(|(_, it)| **it > after) {
+        match kind {
             // The record of a new message is written with that message.
-            Direction::Received => {
+            RecordKind::Received => {
                 out.push(RELEASED);
                 encode_id(&mut out, id);
             }
-            Direction::Sent => encode_sent(&mut out, id, table.sent.get(&id)),
+            RecordKind::Sent => encode_sent(&mut out, id, table.sent.get(&id)),
         }
     }
     out

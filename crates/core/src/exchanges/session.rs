@@ -8,7 +8,7 @@ use std::task::{Context, Poll};
 use parking_lot::MutexGuard;
 
 use super::{
-    ChangeNumber, Direction, EntryKey, ExchangeId, ExchangeTable, Exchanges, ReceivedRecord,
+    ChangeNumber, EntryKey, ExchangeId, ExchangeTable, Exchanges, ReceivedRecord, RecordKind,
     SentRecord, SentStage, SourceExchange,
 };
 use crate::{Message, Name, digest_of, short_digest_of};
@@ -167,7 +167,7 @@ impl SessionExchanges {
             return Some(ChangeNumber(u64::MAX));
         };
         table.remove_received(id);
-        table.unsaved.get(&(Direction::Received, id)).copied()
+        table.unsaved.get(&(RecordKind::Received, id)).copied()
     }
 
     // === messages to the broker ===
@@ -204,7 +204,7 @@ impl SessionExchanges {
     /// Whether a record has this packet id, in memory or in the store.
     pub fn is_taken(&self, packet_id: u16) -> bool {
         let (id, table) = (self.id(packet_id), self.all.0.lock());
-        let change = table.unsaved.get(&(Direction::Sent, id));
+        let change = table.unsaved.get(&(RecordKind::Sent, id));
         table.sent.contains_key(&id) || change.is_some_and(|it| *it > table.permitted)
     }
 
@@ -234,7 +234,7 @@ impl SessionExchanges {
         };
         if let Some(mut table) = self.table() {
             table.insert_sent(self.id(packet_id), record);
-            table.changed(Direction::Sent, self.id(packet_id));
+            table.changed(RecordKind::Sent, self.id(packet_id));
         }
     }
 
@@ -248,7 +248,7 @@ impl SessionExchanges {
         };
         record.stage = stage;
         if stage == SentStage::Accepted {
-            return table.changed(Direction::Sent, id);
+            return table.changed(RecordKind::Sent, id);
         }
         if stage == SentStage::Completed && record.entry.is_none() {
             table.remove_sent(id);
@@ -260,7 +260,7 @@ impl SessionExchanges {
     pub fn forget(&self, packet_id: u16) {
         if let Some(mut table) = self.table() {
             table.remove_sent(self.id(packet_id));
-            table.changed(Direction::Sent, self.id(packet_id));
+            table.changed(RecordKind::Sent, self.id(packet_id));
         }
     }
 
@@ -270,18 +270,32 @@ impl SessionExchanges {
         self.abandon(usize::MAX, |it| it.entry.is_none())
     }
 
-    /// The same for the `count` oldest interrupted exchanges. Their messages may arrive twice.
+    /// Gives up the `count` oldest interrupted exchanges, and returns their packet ids. Their messages may
+    /// arrive twice.
     pub fn abandon_oldest(&self, count: usize) -> Vec<u16> {
         self.abandon(count, |it| it.stage == SentStage::Interrupted)
     }
 
-    /// The same for the retained messages that `newer` replaces. `entry` is that of `newer`, if it has one.
+    /// Gives up the exchanges of the retained messages that `newer` replaces, and returns their packet ids.
+    /// `entry` is that of `newer`, if it has one.
     pub fn abandon_replaced(&self, newer: &Message, entry: Option<EntryKey>) -> Vec<u16> {
         let topic = retained_topic(newer);
         let seq = |entry: Option<EntryKey>| entry.map(|it| it.seq);
         self.abandon(usize::MAX, |it| {
             it.retained_topic == topic && (entry.is_none() || seq(it.entry) < seq(entry))
         })
+    }
+
+    /// Whether another binding has yet to continue the exchange of an older retained message that `newer` replaces.
+    pub fn has_replaced_elsewhere(&self, newer: &Message, entry: EntryKey) -> bool {
+        let topic = retained_topic(newer);
+        let is_older = |it: EntryKey| it.queue != entry.queue && it.seq < entry.seq;
+        let older = self.find_sent(|it| {
+            it.stage == SentStage::Interrupted
+                && it.retained_topic == topic
+                && it.entry.is_some_and(is_older)
+        });
+        !older.is_empty()
     }
 
     /// Only exchanges that the present connection has not continued can be given up.
@@ -304,7 +318,7 @@ impl SessionExchanges {
                         ..record
                     },
                 );
-                table.changed(Direction::Sent, id);
+                table.changed(RecordKind::Sent, id);
             }
         }
         chosen

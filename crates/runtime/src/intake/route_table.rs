@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bridge_core::{
     BindingKey, FilterTrie, Message, Name, RecordSequence, RetainedKey, RetainedRecords,
-    RetainedReplay, StepArrivalKind, StoredMessage, Timestamp, Topic,
+    RetainedReplay, SourceExchange, StepArrivalKind, StoredMessage, Timestamp, Topic,
 };
 use bridge_trail::{ReceiveKind, TrailKey};
 
@@ -14,7 +14,7 @@ use crate::delivery::binding::in_one_order;
 use crate::steps::{BindingSteps, EmittedResult, RouteState, RouteSteps};
 use crate::telemetry::unrouted::UnroutedMessages;
 use crate::topology::{DrainStage, RetirementProgress, Topology};
-use crate::{ArchivePolicy, ReplayPolicy, RetainPolicy, RouteSpec};
+use crate::{ArchivePolicy, BindingSpec, ReplayPolicy, RetainPolicy, RouteSpec};
 
 /// The routes of one session at one moment.
 #[derive(Debug)]
@@ -46,6 +46,8 @@ pub(super) struct RouteTable {
     /// The retired bindings of these routes. They get no new messages, only the last results of
     /// their own steps.
     unfed: Vec<Arc<RunningBinding>>,
+    /// All bindings that are retired, or whose route is.
+    retired: Vec<Arc<RunningBinding>>,
     retirement: Arc<RetirementProgress>,
     /// The id of the session, if the archive keeps the messages of one of its routes.
     archived_as: Option<Name>,
@@ -103,20 +105,22 @@ impl RouteTable {
             .zip(0..)
             .filter_map(|((_, fed), index)| Some((fed.first()?.steps()?.route, index)));
         let fed = routes.iter().flat_map(|(_, fed)| fed);
-        let unfed = all().flat_map(|route| {
-            let unfed = route
-                .keys()
-                .zip(&route.bindings)
-                .filter(|(_, spec)| !route.feeds(spec));
-            unfed.filter_map(|(key, _)| topology.bindings.get(&key).cloned())
-        });
-        let unfed: Vec<_> = unfed.collect();
+        let bindings_that = |is_chosen: fn(&RouteSpec, &BindingSpec) -> bool| -> Vec<_> {
+            let chosen = all().flat_map(|route| {
+                let bindings = route.keys().zip(&route.bindings);
+                bindings.filter(move |(_, spec)| is_chosen(route, spec))
+            });
+            let running = chosen.filter_map(|(key, _)| topology.bindings.get(&key).cloned());
+            running.collect()
+        };
+        let unfed = bindings_that(|route, spec| !route.feeds(spec));
         Self {
             steps: fed
                 .chain(&unfed)
                 .filter_map(|it| Some((it.queue_key.clone(), it.steps()?)))
                 .collect(),
             unfed,
+            retired: bindings_that(|route, spec| route.retired || spec.retired),
             retirement: topology.retirement.clone(),
             durable: steps.filter(|(steps, _)| steps.state.is_some()).collect(),
             session: session.clone(),
@@ -242,6 +246,32 @@ impl RouteTable {
             }
         }
         bindings
+    }
+
+    /// Whether a binding is storing the first copy of a repeated message of QoS 2.
+    pub(super) fn is_storing(&self, topic: &Topic, exchange: SourceExchange) -> bool {
+        let present = self.bindings_for(topic);
+        let mut all = present.iter().chain(&self.retired);
+        all.any(|it| it.lock().is_storing(exchange))
+    }
+
+    /// Whether `binding` has stored the first copy of a repeated message of QoS 2, or a retired binding has done so
+    /// in its place (I39).
+    pub(super) fn has_stored(&self, binding: &Arc<RunningBinding>, repeat: &StoredMessage) -> bool {
+        let has_stored =
+            |it: &RunningBinding| repeat.exchange.is_some_and(|id| it.lock().has_stored(id));
+        // Two bindings publish the same message if all of this is equal.
+        let result = |it: &RunningBinding| {
+            let (config, route) = (it.config(), self.route_of(it)?);
+            let steps = route.steps_of(&config.spec).map(|it| it.settings.clone());
+            let topic = config.spec.destination_topic(repeat, &config.key.route)?;
+            Some((config.spec.sink.clone(), topic, steps.collect::<Vec<_>>()))
+        };
+        let is_retired = || self.retired.iter().any(|it| Arc::ptr_eq(it, binding));
+        let mut predecessors = self.retired.iter().filter(|old| has_stored(old));
+        has_stored(binding)
+            || (predecessors.any(|old| result(old).is_some_and(|it| Some(it) == result(binding)))
+                && !is_retired())
     }
 
     /// The id of the session, if the archive keeps a message for these bindings.

@@ -9,6 +9,7 @@ use bridge_runtime::{ConditionType, Symptom};
 use bridge_transport_kit::SessionStats;
 
 use crate::config::Config;
+use crate::promise::Promise;
 use crate::sessions::roles;
 use crate::telemetry::polled::Polled;
 
@@ -77,6 +78,14 @@ pub(crate) fn losses(session: &Name, stats: &SessionStats) -> impl Iterator<Item
             .of_session(session)
             .counted(count)
     }))
+}
+
+/// A broker without QoS 2, although a binding promises exactly once with it (I39).
+pub(crate) fn lowered_qos(config: &Config, session: &Name, cause: &str) -> Option<Symptom> {
+    Promise::relying_on(config, session).next()?;
+    let summary = format!("messages can arrive twice, because session {session} lacks QoS 2");
+    let symptom = Symptom::new(ConditionType::QosLowered, summary);
+    Some(symptom.because(cause).of_session(session))
 }
 
 /// Other clients that have used the client id of a connection, as its broker reports (I17).

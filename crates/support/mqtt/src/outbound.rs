@@ -2,7 +2,8 @@
 //!
 //! QoS 2 exchanges survive the end of a connection: the broker may already have the message, and
 //! keeps its packet id in the session. So the exchange stays here without its claim, until the
-//! message is published again and continues the exchange.
+//! message is published again and continues the exchange. If the store has the exchange, see
+//! `client/stored.rs` instead.
 
 use std::collections::BTreeMap;
 

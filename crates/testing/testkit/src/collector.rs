@@ -67,6 +67,11 @@ impl MessageCollector {
         lock(&self.shared).tally.distinct()
     }
 
+    /// Whether `number` or a higher one has arrived.
+    pub fn has_reached(&self, number: u64) -> bool {
+        number < lock(&self.shared).tally.end()
+    }
+
     /// Waits until `distinct` different numbers have arrived.
     ///
     /// # Panics

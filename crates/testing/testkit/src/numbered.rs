@@ -103,6 +103,11 @@ impl ArrivalCounts {
         self.distinct
     }
 
+    /// One more than the highest number that has arrived.
+    pub const fn end(&self) -> u64 {
+        self.times.len() as u64
+    }
+
     /// How many messages arrived again.
     pub const fn duplicates(&self) -> u64 {
         self.duplicates

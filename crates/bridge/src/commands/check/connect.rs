@@ -15,8 +15,8 @@ use bridge_core::{
 use bridge_lease::LeaseStoreError;
 use bridge_queue::{JournalSnapshot, LockHolder};
 use bridge_runtime::RetainPolicy;
-use bridge_service::{Config, DatabaseCheck, check_database, session_use};
-use bridge_transport_kit::{BrokerLimits, ProbeOptions, ProbeReport, Roles};
+use bridge_service::{Config, DatabaseCheck, Promise, check_database, session_use};
+use bridge_transport_kit::{BrokerLimits, ProbeFinding, ProbeOptions, ProbeReport, Roles};
 use clap::Args;
 use futures_util::future::{join_all, join3};
 use serde_json::{Value, json};
@@ -90,7 +90,11 @@ impl ConnectArgs {
             probes.into_iter().map(|probe| SessionReport {
                 session: name.clone(),
                 probe: with_backlog_rates(
-                    without_secrets(without_made_up_tables(probe), config),
+                    with_broken_promises(
+                        without_secrets(without_made_up_tables(probe), config),
+                        config,
+                        name,
+                    ),
                     config,
                     name,
                 ),
@@ -136,6 +140,20 @@ fn with_backlog_rates(mut probe: ProbeReport, config: &Config, session: &Name) -
             bindings.join(", ")
         ));
     }
+    probe
+}
+
+/// Names the bindings that cannot deliver exactly once, because the broker of `session` has no QoS 2 (I39).
+fn with_broken_promises(mut probe: ProbeReport, config: &Config, session: &Name) -> ProbeReport {
+    let lacks_qos2 = (probe.limits).is_some_and(|it| it.maximum_qos < QoS::ExactlyOnce);
+    let broken = Promise::relying_on(config, session).filter(|_| lacks_qos2);
+    probe.findings.extend(broken.map(|binding| ProbeFinding {
+        is_problem: false,
+        text: format!(
+            "{binding} delivers at least once, and not exactly once, because this broker has no QoS 2; allow QoS 2 at the broker if you can"
+        ),
+        settings: Vec::new(),
+    }));
     probe
 }
 

@@ -1,11 +1,19 @@
-//! QoS 2 with a store whose exchanges are stale. The scenarios of `chaos.rs` have the kills and the cuts.
+//! QoS 2 with a process that ends amid its exchanges. The scenarios of `chaos.rs` have more kills and cuts.
+
+mod endurance;
 
 use std::fs;
 use std::process::Command;
+use std::time::Instant;
 
-use bridge_testkit::{MessageCollector, numbered};
+use bridge_testkit::{
+    CutMode, MessageCollector, Mosquitto, Proxy, RawPublish, TestConfig, numbered,
+};
 
-use crate::fixture::{Fixture, TIMEOUT, eventually};
+use crate::fixture::{self, Bridge, CommandOutput, Fixture, TIMEOUT, eventually, subscriber};
+
+/// The binding of [`TestConfig`].
+const BINDING: &str = "      out:\n        session: cloud\n";
 
 /// Kills a bridge whose first ten messages are at the destination, which waits for their PUBREL packets.
 async fn killed_amid_ten_exchanges() -> (Fixture, MessageCollector) {
@@ -26,6 +34,22 @@ async fn killed_amid_ten_exchanges() -> (Fixture, MessageCollector) {
 async fn publish(env: &Fixture, numbers: std::ops::Range<u64>) {
     let messages = numbers.map(|number| numbered("t", number, 64).qos(2));
     env.publish(messages).await;
+}
+
+#[tokio::test]
+async fn i39_a_replaced_message_finishes_its_exchange() {
+    let (mut env, collector) = killed_amid_ten_exchanges().await;
+    // Two of the eight topics have two messages. The other binding lets the session keep its exchanges.
+    let other = "      other: { session: cloud, add_prefix: other/ }\n";
+    env.replace(
+        BINDING,
+        &format!("{BINDING}        queue: {{ keep: newest }}\n{other}"),
+    );
+    env.bridge.start_again().await;
+    collector.until(10, TIMEOUT).await;
+    env.drained(0).await;
+    collector.barrier().await;
+    assert_eq!(collector.tally().duplicates(), 0);
 }
 
 #[tokio::test]
@@ -61,4 +85,105 @@ async fn i39_a_data_folder_from_a_backup_costs_no_message_of_qos_2() {
     collector.barrier().await;
     let duplicates = collector.tally().duplicates();
     assert!(duplicates <= 10, "only those of the backup: {duplicates}");
+}
+
+/// Kills a bridge that has delivered a message, while the source waits for its PUBREC. `edit` changes the file
+/// before the next start. Returns the payloads that the destination gets of this message and of a later one.
+async fn payloads_after_a_repeat(
+    config: fn(TestConfig) -> TestConfig,
+    edit: fn(&Bridge),
+) -> Vec<String> {
+    let (source, destination) = tokio::join!(Mosquitto::start(), Mosquitto::start());
+    let line = Proxy::start(source.port()).await;
+    let mut bridge =
+        Bridge::start(&config(TestConfig::between(line.url(), destination.url()))).await;
+    let mut receiver = subscriber(destination.port()).await;
+    let order = |number: u8| [RawPublish::new("t/order", format!("{{\"n\":{number}}}")).qos(2)];
+
+    bridge.pause();
+    let before = line.bytes()[1];
+    fixture::publish(source.port(), order(1)).await;
+    // The answers to the last requests of the bridge are shorter.
+    eventually("the message is sent", || line.bytes()[1] >= before + 20).await;
+    line.stall();
+    bridge.resume();
+    let mut payloads = vec![receiver.recv(TIMEOUT).await.unwrap().text().to_owned()];
+    bridge.kill().await;
+    line.cut(CutMode::Reset);
+    line.resume();
+
+    edit(&bridge);
+    bridge.start_again().await;
+    fixture::publish(source.port(), order(2)).await;
+    while !payloads.iter().any(|it| it.contains('2')) {
+        payloads.push(receiver.recv(TIMEOUT).await.unwrap().text().to_owned());
+    }
+    let repeats = bridge.metric("bridge_source_redelivered_total", &[]).await;
+    assert_eq!(repeats, Some(1), "the source has repeated the message");
+    payloads
+}
+
+#[tokio::test]
+async fn i39_a_message_that_the_source_repeats_passes_its_steps_once() {
+    let steps = |config: TestConfig| config.route("steps: [{ transform: '[.n]' }]");
+    assert_eq!(payloads_after_a_repeat(steps, |_| ()).await, ["[1]", "[2]"]);
+}
+
+#[tokio::test]
+async fn i39_a_binding_that_replaces_another_one_does_not_get_its_repeats() {
+    let replace = |bridge: &Bridge| {
+        let new = "      new: { session: cloud }\n";
+        bridge.replace(BINDING, &format!("{BINDING}        retired: true\n{new}"));
+    };
+    let payloads = payloads_after_a_repeat(|config| config, replace).await;
+    assert_eq!(payloads, [r#"{"n":1}"#, r#"{"n":2}"#]);
+}
+
+#[tokio::test]
+async fn i39_an_expired_message_finishes_its_exchange_and_the_log_says_so() {
+    let mut env = Fixture::builder(|config| config)
+        .with_uplink()
+        .between_persistent_brokers()
+        .await;
+    let collector = MessageCollector::start(env.destination.port(), "t/#").await;
+    env.uplink().stall_answers();
+    publish(&env, 0..1).await;
+    let is_accepted = || env.destination.log().contains("Sending PUBREC");
+    eventually("the destination has the message", is_accepted).await;
+    let accepted_at = Instant::now();
+    env.bridge.kill().await;
+    env.uplink().resume();
+
+    env.replace(
+        BINDING,
+        &format!("{BINDING}        queue: {{ max_age: 1s }}\n"),
+    );
+    eventually("it has expired", || accepted_at.elapsed().as_secs() >= 2).await;
+    env.bridge.start_again().await;
+    collector.until(1, TIMEOUT).await;
+    env.until_logged("exchange_must_finish", 1).await;
+}
+
+#[tokio::test]
+async fn i39_check_and_a_condition_name_a_broker_without_qos_2() {
+    let without_qos2 = || Mosquitto::builder().config_line("max_qos 1").start();
+    for (source, destination, cause) in [
+        (
+            without_qos2().await,
+            Mosquitto::start().await,
+            "grants the subscriptions",
+        ),
+        (
+            Mosquitto::start().await,
+            without_qos2().await,
+            "Maximum QoS",
+        ),
+    ] {
+        let builder = Fixture::builder(|config| config).with_admin();
+        let env = builder.between(source, destination).await;
+        let mut check = env.command_with_file("check --connect --force-login");
+        let checked = CommandOutput::of(check.spawn().unwrap()).await.all();
+        assert!(checked.contains("and not exactly once"), "{checked}");
+        assert!(env.until_status(cause).await.contains("can arrive twice"));
+    }
 }

@@ -138,8 +138,8 @@ impl DeleteWorker {
             };
             self.still_needed.extend(left.matches);
             if !left.entries.is_empty() {
-                let why = "their batch is not sent yet, or their destination has not answered; \
-                           they may still be delivered. Run the same delete again later";
+                let why = "their batch is not sent yet, their destination has not answered, or their \
+                           QoS 2 exchange has begun; they may still be delivered. Run the same delete again later";
                 self.note(format!("{}: {why}", EntryOutcome::BeingSent.as_str()));
                 let results = left.entries.into_iter();
                 self.report(View::Queue, results.map(|it| (it, EntryOutcome::BeingSent)));

@@ -212,8 +212,8 @@ impl ImportLine {
                 id: field("message_id", &self.message_id, str::parse::<MessageId>)?,
                 cause: cause.transpose()?,
                 original: original.transpose()?,
-                // Without the field, a message that has failed in a step must not be sent as it is.
                 exchange: None,
+                // Without the field, a message that has failed in a step must not be sent as it is.
                 stage: self.stage.unwrap_or(match reason {
                     Reason::StepFailed => MessageStage::BeforeSteps,
                     Reason::InvalidBundle => MessageStage::InvalidBundle,

@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use bridge_core::{EntryKey, Seq, SourceExchange, StoredMessage};
+use bridge_trail::DropPolicy;
 
 use super::Lane;
 use crate::delivery::order::{DeliveryState, EntryGroup, EntryHandle, LaneEntry};
@@ -22,7 +23,7 @@ impl Lane {
     /// Whether the lane has a message of this exchange that is not stored yet.
     pub(crate) fn is_storing(&self, exchange: SourceExchange) -> bool {
         let mut unstored = self.entries.all().filter(|entry| entry.seq().is_none());
-        unstored.any(|entry| entry.message.exchange == Some(exchange))
+        !self.has_stored(exchange) && unstored.any(|it| it.message.exchange == Some(exchange))
     }
 
     /// Whether the message of this exchange was stored for this binding.
@@ -41,13 +42,22 @@ impl Lane {
         key.is_some_and(|it| !self.lifecycle.is_removed() && self.config.exchanges.has_begun(it))
     }
 
-    /// The same for an entry in memory.
+    /// [`Self::must_finish`] for an entry in memory.
     pub(super) fn has_begun(&self, handle: EntryHandle) -> bool {
         let entry = self.entries.get(handle);
         entry.is_some_and(|it| {
             it.seq()
                 .is_some_and(|seq| self.must_finish(seq, &it.message))
         })
+    }
+
+    /// Whether `policy` may drop this entry. If not, the log says so.
+    pub(super) fn may_drop(&mut self, handle: EntryHandle, policy: DropPolicy) -> bool {
+        let has_begun = self.has_begun(handle);
+        if has_begun {
+            self.reporter.must_finish(policy, &self.time);
+        }
+        !has_begun
     }
 
     /// Whether a lost connection or an earlier process has left exchanges that the lane has to continue.

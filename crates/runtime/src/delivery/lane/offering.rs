@@ -78,7 +78,8 @@ impl Lane {
             if entry.seq().is_some() && entry.message.stage == MessageStage::BeforeSteps {
                 return self.run_steps(handle, usage);
             }
-            if self.takes_turn_or_is_replaced(handle) && !self.has_begun(handle) {
+            if self.takes_turn_or_is_replaced(handle) && self.may_drop(handle, DropPolicy::Replaced)
+            {
                 self.drop_message(handle, DropPolicy::Replaced);
                 continue;
             }
@@ -235,13 +236,9 @@ impl Lane {
             EntryGroup::Prefetched,
             EntryGroup::Arrived,
         ];
-        // The queue does not wait for a write, which may need room in it. And the exchanges that have begun
-        // go first, because they take places in the window.
-        let may_pass = |entry: &LaneEntry| {
-            !self.config.keeps_qos2(&entry.message)
-                || (entry.seq().is_some() || !self.config.stores_first(&entry.message))
-                    && !self.has_interrupted()
-        };
+        // A new message that has to be stored first must not hold up the queue: the queue may be full.
+        let may_pass =
+            |entry: &LaneEntry| entry.seq().is_some() || !self.config.stores_first(&entry.message);
         let (handle, entry) = groups.into_iter().find_map(|group| {
             let first = self.entries.first(group);
             first.filter(|(_, it)| {
@@ -394,11 +391,13 @@ impl Lane {
             self.drop_message(handle, DropPolicy::Qos0);
             return None;
         }
-        let outgoing = if self.has_begun(handle) {
-            self.config.outgoing_again(entry, &limits, &self.time)
-        } else {
-            self.config.outgoing(entry, &limits, &self.time)
-        };
+        let mut outgoing = self.config.outgoing(entry, &limits, &self.time);
+        if self.has_begun(handle) {
+            if matches!(outgoing, Err(MappingError::Expired)) {
+                self.reporter.must_finish(DropPolicy::Expired, &self.time);
+            }
+            outgoing = self.config.outgoing_again(entry, &limits, &self.time);
+        }
         match outgoing {
             Ok(outgoing) => {
                 let entry = entry.seq().and_then(|seq| self.entry_key(seq, stored));

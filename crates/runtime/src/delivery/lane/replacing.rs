@@ -157,7 +157,7 @@ impl Lane {
         if matches!(
             delivery,
             Some(DeliveryState::Waiting | DeliveryState::Parked)
-        ) && !self.has_begun(handle)
+        ) && self.may_drop(handle, DropPolicy::Replaced)
         {
             self.drop_message(handle, DropPolicy::Replaced);
         }
@@ -226,6 +226,9 @@ impl Lane {
         for (seq, _, message, deferred) in wanted {
             if next == Some(seq) {
                 self.prefetched(seq, message);
+            } else if self.must_finish(seq, &message) {
+                // It stays in the queue, and is read again when its turn comes.
+                self.reporter.must_finish(DropPolicy::Replaced, &self.time);
             } else if let Some(handle) = self.load_waiting(seq, &message, deferred.as_ref()) {
                 self.drop_if_waiting(handle);
             }

@@ -20,8 +20,8 @@ use crate::steps::{StepCounts, StepRun};
 use crate::telemetry::ages::AgeTracker;
 use crate::telemetry::tap::TapEventKind;
 
-/// A fault of an address is logged again only after this time without one.
-const UNAVAILABLE_LOG_INTERVAL: Duration = Duration::from_secs(120);
+/// A fault of an address, or a skipped drop, is logged again only after this time without one.
+const REPEAT_LOG_INTERVAL: Duration = Duration::from_secs(120);
 /// For this time after a `binding_live`, the log ignores a backlog. A binding at the limit of its rate falls behind
 /// and catches up many times a second.
 const LIVE_LOG_INTERVAL: Duration = Duration::from_secs(10);
@@ -142,6 +142,8 @@ pub(super) struct Reporter {
     overflow: Option<u64>,
     /// The latest fault of an address, with the monotonic time.
     unavailable: Option<(Reason, Duration)>,
+    /// The latest policy that has had to skip a message, with the monotonic time.
+    skipped: Option<(DropPolicy, Duration)>,
     /// The counters of each step: dropped, merged, added and failed.
     steps: Vec<(StepId, [IntCounter; 4])>,
 }
@@ -176,6 +178,7 @@ impl Reporter {
             activity: LaneActivity::default(),
             overflow: None,
             unavailable: None,
+            skipped: None,
         }
     }
 
@@ -462,8 +465,7 @@ impl Reporter {
         // Such a fault often affects all topics, so it is logged for the binding.
         let now = time.now().monotonic;
         let before = self.unavailable.replace((reason, now));
-        if before.is_none_or(|(known, at)| known != reason || now >= at + UNAVAILABLE_LOG_INTERVAL)
-        {
+        if before.is_none_or(|(known, at)| known != reason || now >= at + REPEAT_LOG_INTERVAL) {
             warn!(
                 event = "address_unavailable",
                 binding = %self.config.key,
@@ -472,6 +474,21 @@ impl Reporter {
                 reason_string = detail,
                 "the destination does not take messages of this binding for now; they wait, and \
                  spend no attempt"
+            );
+        }
+    }
+
+    /// `policy` skips a message whose QoS 2 exchange has begun.
+    pub(super) fn must_finish(&mut self, policy: DropPolicy, time: &AgeTracker) {
+        let now = time.now().monotonic;
+        let before = self.skipped.replace((policy, now));
+        if before.is_none_or(|(known, at)| known != policy || now >= at + REPEAT_LOG_INTERVAL) {
+            warn!(
+                event = "exchange_must_finish",
+                binding = %self.config.key,
+                policy = policy.as_str(),
+                "some messages are sent although this policy would drop them: the destination may \
+                 already have them, and MQTT cannot abort a QoS 2 exchange"
             );
         }
     }

@@ -204,6 +204,9 @@ impl Lane {
         }
         let (on_full, stored) = (self.config.spec.queue.on_full, usage());
         let drops = on_full == OnFull::DropOldest;
+        if drops && self.has_interrupted() {
+            self.reporter.must_finish(DropPolicy::Oldest, &self.time);
+        }
         let may_have_expired = stored.oldest.is_some_and(|at| self.config.exceeds_max_age(at, &self.time))
             // The store's usage does not show the Message Expiry Interval, so the oldest message
             // has to be loaded to check it.

@@ -134,6 +134,9 @@ condition_types! {
     /// A route that skips replays gets them, because they look like live messages.
     ReplaysUnrecognised "replays_unrecognised", Warning, "BridgeSubscriptionRefused",
         "with MQTT 5, allow the filters that fetch retained messages; else add a session with its own login and without `bridge_bit`, let only this route read from it, and name the old session in `from.moved_from`";
+    /// A broker does not use QoS 2, although a route asks for it (I39).
+    QosLowered "qos_lowered", Warning, "BridgeSubscriptionRefused",
+        "allow QoS 2 at the broker; if it has none, declare `limits.max_qos: 1` at the session, and let the receiver tolerate duplicates";
     /// The records of retained topics have recently reached their limit, and some were forgotten.
     RetainedRecordsFull "retained_records_full", Warning, "BridgeRetainedRecordsFull",
         "raise `limits.memory`; until then, an old retained message can come back on a two-way route, and a redriven one can lose its retain flag";

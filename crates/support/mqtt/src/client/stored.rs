@@ -17,7 +17,8 @@ use crate::packet::{Ack, Publish};
 use crate::{AckKind, encode};
 
 /// Interrupted exchanges take places in the window of the broker. If they take all of them, and nobody
-/// continues one for this long, half of them are given up.
+/// continues one for this long, half of them are given up. A retained message waits as long for the
+/// exchanges that it replaces.
 const CONTINUE_WITHIN: Duration = Duration::from_secs(10);
 
 /// What a client needs for the exchanges that the store has.
@@ -39,6 +40,8 @@ pub(super) struct StoredExchanges {
     release_ping: Option<u64>,
     /// When an interrupted exchange was last continued.
     continued_at: Duration,
+    /// See [`Client::take_abandoned`].
+    abandoned: usize,
 }
 
 impl StoredExchanges {
@@ -52,7 +55,7 @@ impl StoredExchanges {
         stage.is_some_and(|it| it != SentStage::Reserved)
     }
 
-    /// The broker has no session, or is asked to begin a new one.
+    /// The broker has no session, is asked to begin a new one, or has given it to another client.
     pub(super) fn forget(&self) {
         self.received
             .iter()
@@ -149,9 +152,14 @@ impl<C> Client<C> {
     }
 
     /// The broker has reported that another client has taken the session over. That client may have ended the
-    /// unfinished exchanges, so their messages are published anew.
+    /// unfinished exchanges. So the sent messages are published anew, and no received one counts as a repeat.
     pub fn taken_over(&self) {
-        self.stored.sent.iter().for_each(|it| it.forget_sent(false));
+        self.stored.forget();
+    }
+
+    /// How many exchanges [`Client::reserve`] has given up since the last call, to make room in the window.
+    pub fn take_abandoned(&mut self) -> usize {
+        std::mem::take(&mut self.stored.abandoned)
     }
 
     /// Gives packet ids to the stored messages of QoS 2 that have none. Returns how many of `messages`, from the
@@ -185,14 +193,20 @@ impl<C> Client<C> {
             0 => usize::MAX,
             _ => window.saturating_sub(open.all),
         };
+        let waited = now.saturating_sub(self.stored.continued_at.max(self.connected_at));
         for (index, (message, entry)) in messages.enumerate() {
+            // Otherwise the older exchange would have to be given up, and its message would arrive twice.
+            let is_behind = |it| message.retain && records.has_replaced_elsewhere(message, it);
+            if open.interrupted > 0 && waited < CONTINUE_WITHIN && entry.is_some_and(is_behind) {
+                return index;
+            }
             let Some(entry) = entry.filter(|it| records.sent(*it).is_none()) else {
                 continue;
             };
-            let waited = now.saturating_sub(self.stored.continued_at.max(self.connected_at));
             if index == 0 && room == 0 && open.all == open.interrupted && waited >= CONTINUE_WITHIN
             {
                 let abandoned = records.abandon_oldest(open.interrupted - window / 2);
+                self.stored.abandoned += abandoned.len();
                 self.release_stored(abandoned, now);
             }
             let last_id = self.outbound.ids_in_turn();

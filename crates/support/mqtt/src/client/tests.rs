@@ -18,6 +18,7 @@ mod ending;
 mod receiving;
 mod resuming;
 mod schedules;
+mod stored;
 mod strange_answers;
 
 const SECOND: Duration = Duration::from_secs(1);

@@ -250,6 +250,7 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         | Type::QueueOrphaned
         | Type::MessagesUnrouted
         | Type::ReplaysUnrecognised
+        | Type::QosLowered
         | Type::Retiring
         | Type::Removable
         | Type::Leaving

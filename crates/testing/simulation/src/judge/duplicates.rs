@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use bridge_testkit::{Exception, RawPublish};
+use bridge_testkit::Exception;
 use tokio::time::Instant;
 
 use super::{AT_ONCE, Finding, SOON, Times, faults_at, store_may_fail};
@@ -106,16 +106,16 @@ impl<'a> DuplicateJudge<'a> {
                     Exception::DuplicateFromSource
                 }
             });
-            let once = self.promised_once(binding, number);
+            let is_once = self.is_promised_once(binding, number);
             for (before, again) in copies.iter().zip(&copies[1..]) {
                 let [first, second] = [before, again].map(|copy| copy.answered - self.begun);
                 let seen = format!(
                     "binding {binding}: {number} was accepted after {first:?}, and again after {second:?}"
                 );
-                if let Some(publish) = once {
+                if is_once {
                     let excuse = (from_source.next())
                         .filter(|it| *it == Exception::DuplicateRetainedReplay)
-                        .or_else(|| self.excuse_despite_qos2(publish));
+                        .or_else(|| self.excuse_despite_qos2(before));
                     findings.push(Finding::new("I39", seen).unless(excuse));
                     continue;
                 }
@@ -128,8 +128,8 @@ impl<'a> DuplicateJudge<'a> {
         findings
     }
 
-    /// The message with this number, if the conditions of I39 hold for it at this binding.
-    fn promised_once(&self, binding: &str, number: u64) -> Option<&'a RawPublish> {
+    /// Whether the conditions of I39 hold for the message with this number at this binding.
+    fn is_promised_once(&self, binding: &str, number: u64) -> bool {
         let plan = self.plan;
         let loses_state = plan.has(|trouble| {
             matches!(
@@ -149,22 +149,18 @@ impl<'a> DuplicateJudge<'a> {
             && !loses_state;
         let back = plan.way_back.iter().flat_map(|it| &it.messages);
         let mut messages = plan.messages.iter().chain(back).map(|(_, it)| it);
-        messages.find(|it| is_promised && it.qos == 2 && number_of(&it.payload) == Some(number))
+        is_promised && messages.any(|it| it.qos == 2 && number_of(&it.payload) == Some(number))
     }
 
-    fn excuse_despite_qos2(&self, publish: &RawPublish) -> Option<Exception> {
+    fn excuse_despite_qos2(&self, copy: &AcceptedCopy) -> Option<Exception> {
         let plan = self.plan;
         let is_full = plan.has(|trouble| *trouble == Trouble::DiskFull);
-        let is_interrupted = !plan.faults.is_empty();
         Exception::first_of([
             (
                 is_full && (plan.pair || plan.has(Trouble::ends_the_process)),
                 Exception::DuplicateOnFullDisk,
             ),
-            (
-                publish.retain && is_interrupted,
-                Exception::DuplicateRetainedExchange,
-            ),
+            (copy.is_overwritten, Exception::DuplicateRetainedExchange),
         ])
     }
 

@@ -29,6 +29,7 @@ pub(super) async fn all(views: &Views) {
         retired(views),
         unrouted(views),
         unrecognised_replays(views),
+        lowered_qos(views),
         too_many_retained_topics(views),
         steps(views),
     );
@@ -130,6 +131,13 @@ async fn unrecognised_replays(views: &Views) {
     env.bridge.relaunch();
     views
         .show(&env.bridge, Type::ReplaysUnrecognised, "cannot skip")
+        .await;
+}
+
+async fn lowered_qos(views: &Views) {
+    let env = Fixture::to(Mosquitto::builder().config_line("max_qos 1"), with_admin).await;
+    views
+        .show(&env.bridge, Type::QosLowered, "lacks QoS 2")
         .await;
 }
 

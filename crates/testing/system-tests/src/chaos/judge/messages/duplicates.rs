@@ -45,7 +45,7 @@ impl FlowJudge<'_> {
             let mut excuse = is_replay.then_some(Exception::DuplicateRetainedReplay);
             let faults = self.faults.iter().enumerate();
             let may_explain = |fault: &TimedFault| {
-                self.plan.profile.qos() < 2 || sent.retain || self.suspends_exactly_once(fault)
+                self.plan.profile.qos() < 2 || self.suspends_exactly_once(fault)
             };
             for (index, fault) in faults.filter(|(_, it)| may_explain(it)) {
                 let (exception, left) = &mut budgets[index];
@@ -79,7 +79,7 @@ impl FlowJudge<'_> {
                 && fault.start <= other.end + RECORD_DELAY + self.plan.short_slack()
         };
         match fault.kind {
-            FaultKind::Move | FaultKind::Replace => true,
+            FaultKind::Move => true,
             _ if self.ends_bridge(fault) => self.faults.iter().any(is_disk_full),
             kind => matches!(kind, FaultKind::Kill | FaultKind::Stop),
         }
