@@ -174,7 +174,7 @@ impl FilterLedger {
     pub(in crate::receive) fn record(&mut self, is_replaying: bool) -> FilterAudiences {
         let wanted = self.wanted.subscriptions.iter().map(|subscription| {
             let filter = subscription.filter.as_str();
-            let unserved = self.is_unserved(&subscription.filter);
+            let unserved = self.is_unserved(subscription);
             let audience = self.outdated.get(filter).cloned();
             let audience = audience.or_else(|| unserved.then(|| UNSERVED.to_owned()));
             let mut audience = audience.unwrap_or_else(|| self.wanted.audience(filter));
@@ -331,10 +331,13 @@ impl FilterLedger {
             && self.can_fetch
     }
 
-    /// Whether the record has to say that a filter is new, because the broker cannot be asked.
-    fn is_unserved(&self, filter: &TopicFilter) -> bool {
-        self.new.contains(filter.as_str())
-            && (self.config.protocol == Protocol::V311 || self.needs_fetch(filter))
+    /// Whether the record has to say that a filter is new. With MQTT 5 the broker knows that, but the reader has to
+    /// know it too if it fetches, or if it has to recognise the replays of a two-way route.
+    fn is_unserved(&self, asked: &Subscription) -> bool {
+        self.new.contains(asked.filter.as_str())
+            && (self.config.protocol == Protocol::V311
+                || self.needs_fetch(&asked.filter)
+                || self.wanted.is_two_way(asked))
     }
 
     /// Whether the broker leaves out the messages of this client for `subscription`.
