@@ -286,18 +286,6 @@ impl SessionExchanges {
         })
     }
 
-    /// Whether another binding has yet to continue the exchange of an older retained message that `newer` replaces.
-    pub fn has_replaced_elsewhere(&self, newer: &Message, entry: EntryKey) -> bool {
-        let topic = retained_topic(newer);
-        let is_older = |it: EntryKey| it.queue != entry.queue && it.seq < entry.seq;
-        let older = self.find_sent(|it| {
-            it.stage == SentStage::Interrupted
-                && it.retained_topic == topic
-                && it.entry.is_some_and(is_older)
-        });
-        !older.is_empty()
-    }
-
     /// Only exchanges that the present connection has not continued can be given up.
     fn abandon(&self, count: usize, is_chosen: impl Fn(&SentRecord) -> bool) -> Vec<u16> {
         let mut chosen = self.find_sent(|it| {

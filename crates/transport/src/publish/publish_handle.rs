@@ -136,41 +136,38 @@ impl PublishHandle {
         let mut run: VecDeque<_> = adapted.collect();
         self.await_records(shared, &run).await;
         while run.iter().any(|it| it.entry.is_some()) && !self.is_closed() {
-            let count = self.reserve_ids(shared, &run).await;
+            let count = self.reserve_ids(&shared.line, &run).await;
             let later = run.split_off(count);
             self.send_in_turn(shared, std::mem::replace(&mut run, later), offered_at)
                 .await;
         }
         self.send_in_turn(shared, run, offered_at).await;
+        if shared.config.exchanges.is_some()
+            && let count @ 1.. = shared.line.with_client(|client, _| client.take_abandoned())
+        {
+            warn!(
+                event = "exchanges_abandoned",
+                session = %shared.config.name,
+                count,
+                "unfinished QoS 2 exchanges were given up, so their messages may arrive twice: no \
+                 binding has continued them in time, or a newer retained message has passed them"
+            );
+        }
     }
 
     /// Gives packet ids to the stored messages of QoS 2, and waits until the store has them (I39). Returns how
     /// many messages of `run` may be published then.
-    async fn reserve_ids(&self, shared: &WriterShared, run: &VecDeque<AdaptedMessage>) -> usize {
-        let line = &shared.line;
+    async fn reserve_ids(&self, line: &SharedClient, run: &VecDeque<AdaptedMessage>) -> usize {
         let heard = line.activity.notified();
-        let (count, abandoned, records) = line.with_client(|client, now| {
+        let (count, records) = line.with_client(|client, now| {
             let messages = run.iter().map(|it| (&it.message, it.entry));
             let count = if self.is_closed() {
                 0
             } else {
                 client.reserve(messages, now)
             };
-            (
-                count,
-                client.take_abandoned(),
-                client.sent_exchanges().cloned(),
-            )
+            (count, client.sent_exchanges().cloned())
         });
-        if abandoned > 0 {
-            warn!(
-                event = "exchanges_abandoned",
-                session = %shared.config.name,
-                count = abandoned,
-                "unfinished QoS 2 exchanges take all places in the window of the broker, and no \
-                 binding continues them; some are given up, so their messages may arrive twice"
-            );
-        }
         let Some(records) = records.filter(|_| count > 0) else {
             drop(timeout(RESERVE_INTERVAL, heard).await);
             return count;

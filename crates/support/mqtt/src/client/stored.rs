@@ -17,8 +17,7 @@ use crate::packet::{Ack, Publish};
 use crate::{AckKind, encode};
 
 /// Interrupted exchanges take places in the window of the broker. If they take all of them, and nobody
-/// continues one for this long, half of them are given up. A retained message waits as long for the
-/// exchanges that it replaces.
+/// continues one for this long, half of them are given up.
 const CONTINUE_WITHIN: Duration = Duration::from_secs(10);
 
 /// What a client needs for the exchanges that the store has.
@@ -157,7 +156,8 @@ impl<C> Client<C> {
         self.stored.forget();
     }
 
-    /// How many exchanges [`Client::reserve`] has given up since the last call, to make room in the window.
+    /// How many exchanges were given up since the last call: to make room in the window, or because a newer
+    /// retained message has passed them.
     pub fn take_abandoned(&mut self) -> usize {
         std::mem::take(&mut self.stored.abandoned)
     }
@@ -195,11 +195,6 @@ impl<C> Client<C> {
         };
         let waited = now.saturating_sub(self.stored.continued_at.max(self.connected_at));
         for (index, (message, entry)) in messages.enumerate() {
-            // Otherwise the older exchange would have to be given up, and its message would arrive twice.
-            let is_behind = |it| message.retain && records.has_replaced_elsewhere(message, it);
-            if open.interrupted > 0 && waited < CONTINUE_WITHIN && entry.is_some_and(is_behind) {
-                return index;
-            }
             let Some(entry) = entry.filter(|it| records.sent(*it).is_none()) else {
                 continue;
             };
@@ -319,7 +314,9 @@ impl<C> Client<C> {
         now: Duration,
     ) {
         if let Some(records) = self.stored.sent.as_ref().filter(|_| message.retain) {
-            self.release_stored(records.abandon_replaced(message, entry), now);
+            let abandoned = records.abandon_replaced(message, entry);
+            self.stored.abandoned += abandoned.len();
+            self.release_stored(abandoned, now);
         }
     }
 

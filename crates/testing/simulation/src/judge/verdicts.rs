@@ -11,7 +11,7 @@ use super::duplicates::is_answered_during_a_stop;
 use super::{AT_ONCE, Judge, MessageHistory};
 use crate::bridge::{Bridge, RETRY_INTERVAL, WINDOW};
 use crate::broker::{Arrival, BrokerRefusal, NOT_AUTHORIZED, QUOTA_EXCEEDED};
-use crate::plan::{SOURCE, Trouble};
+use crate::plan::{Fault, SOURCE, Trouble};
 
 /// How much the times at the bridge and at a broker may differ: a slow broker answers this late.
 const SLACK: Duration = Duration::from_secs(20);
@@ -321,6 +321,14 @@ impl Judge<'_> {
         };
         let delayed = self.may_delay_offers() || self.plan.silences(SOURCE);
         if self.plan.source_protocol == ProtocolLevel::V311 || delayed {
+            return;
+        }
+        // The next process cannot know whether a stored packet id was used, so it finishes the exchange (I39).
+        let ends_meanwhile = |fault: &Fault| {
+            let at = self.times.begun + fault.at;
+            fault.trouble.ends_the_process() && history.published < at + SLACK && at < ends
+        };
+        if history.publish.qos == 2 && self.plan.faults.iter().any(ends_meanwhile) {
             return;
         }
         let excuse = self.clock_jumps().then_some(Exception::ClockWasSet);

@@ -162,28 +162,26 @@ fn exchanges_that_fill_the_window_and_are_not_continued_are_given_up_and_counted
 }
 
 #[test]
-fn i39_a_retained_message_waits_until_another_binding_has_continued_the_older_one() {
+fn i08_a_retained_message_first_ends_the_older_exchange_of_another_binding() {
     let mut it = StoredHarness::new();
     let retained = Message {
         retain: true,
         ..message(QoS::ExactlyOnce, 0)
     };
-    let (older, newer) = (entry(1), QueueDigest::of_name("r/new").entry(Seq::new(2)));
     let offer = |it: &mut StoredHarness, entry| {
         let (client, now) = (&mut it.talk.client, it.talk.now);
-        let may_go = client.reserve([(&retained, Some(entry))].into_iter(), now) == 1;
-        may_go
-            && matches!(
-                client.publish_stored(&retained, entry, 0, now),
-                PublishResult::Sent
-            )
+        assert_eq!(
+            client.reserve([(&retained, Some(entry))].into_iter(), now),
+            1
+        );
+        let result = client.publish_stored(&retained, entry, 0, now);
+        assert!(matches!(result, PublishResult::Sent), "{result:?}");
+        it.talk.said()
     };
-    assert!(offer(&mut it, older) && offer(&mut it, newer));
-    it.talk.said();
+    let newer = QueueDigest::of_name("r/new").entry(Seq::new(2));
+    offer(&mut it, entry(1));
+    offer(&mut it, newer);
     it.talk.resume();
-    assert!(!offer(&mut it, newer));
-    assert!(offer(&mut it, older) && offer(&mut it, newer));
-    let said = it.talk.said();
-    let is_repeat = |it: &_| matches!(it, codec::RawPacket::Publish(it) if it.dup);
-    assert!(said.len() == 2 && said.iter().all(is_repeat), "{said:?}");
+    assert_eq!(offer(&mut it, newer)[0], ack(PubRel, 1));
+    assert_eq!(it.talk.client.take_abandoned(), 1);
 }
