@@ -11,8 +11,8 @@ use std::sync::Arc;
 
 use bridge_core::{
     Acknowledge, BindingKey, Clock, FilterTrie, Message, OfferState, Receipt, RecordSequence,
-    RetainedDigest, RetainedKey, RetainedOrigin, RetainedRecords, RetainedReplay, TopicFilter,
-    TwoWayState, short_digest_of,
+    RetainedDigest, RetainedKey, RetainedOrigin, RetainedRecords, RetainedReplay, Timestamp,
+    TopicFilter, TwoWayState, short_digest_of,
 };
 
 use super::marks::EchoMarks;
@@ -34,7 +34,7 @@ pub(crate) struct TwoWayTopics {
     window: ReplayWindow,
     /// Another replica uses the session too, and this one does not see its records.
     has_foreign_records: bool,
-    /// The latest change of the records when this process began to use the session.
+    /// The changes of the records up to this one are from before this process began to use the session.
     started: RecordSequence,
     /// The latest change of the records when the latest fetch was sent.
     fetch_sent: RecordSequence,
@@ -137,7 +137,10 @@ impl TwoWayTopics {
 
     /// This process begins to use the session, and has read the records.
     pub(crate) fn start(&mut self) {
-        self.started = self.records.all.latest();
+        // The replica that had the session may still write the changes that it has made until now.
+        let before =
+            Timestamp::from_millis(self.records.clock.wall().as_millis().saturating_sub(1));
+        self.started = self.records.all.latest().max(RecordSequence::at(before));
     }
 
     /// A connection begins. The messages of the last one may not have arrived, so no echo of them is expected.
@@ -258,6 +261,7 @@ impl TwoWayTopics {
         };
         let provenance = match value.provenance(expected.earlier.unwrap_or(present)) {
             Provenance::Own if value.provenance(present) != Provenance::Own => Provenance::Outdated,
+            Provenance::Outdated if self.is_abandoned(value) => Provenance::Own,
             provenance => provenance,
         };
         // A replay has the mark too. It is needed only in a restore, or by a new partner.
@@ -286,9 +290,7 @@ impl TwoWayTopics {
         if record.sequence <= self.fetch_sent {
             forget_replaced(&mut state);
         }
-        let is_open = matches!(state.offer, OfferState::Open | OfferState::SeveralOpen);
-        // The message of an earlier process may never be published again.
-        let is_abandoned = is_open && record.sequence <= self.started;
+        let is_abandoned = self.is_abandoned(value);
         let is_replaced = match state.offer {
             OfferState::Open | OfferState::SeveralOpen => !is_abandoned,
             OfferState::Accepted | OfferState::SeveralAccepted => true,
@@ -300,10 +302,20 @@ impl TwoWayTopics {
         };
         match value.provenance(state) {
             Provenance::Unknown if is_replaced && !state.is_contested => Provenance::Outdated,
-            // A restore has waited for the messages on their way here, so it needs this one.
             Provenance::Outdated if is_abandoned => Provenance::Own,
             provenance => provenance,
         }
+    }
+
+    /// Whether an earlier process has offered a message of this topic, which may never be published. A restore
+    /// has waited for the messages on their way here, so it needs the one that the broker has.
+    fn is_abandoned(&self, value: TwoWayValue) -> bool {
+        self.records.all.get(value.key).is_some_and(|record| {
+            matches!(
+                record.two_way.offer,
+                OfferState::Open | OfferState::SeveralOpen
+            ) && record.sequence <= self.started
+        })
     }
 
     /// Decides about a message that is a replay, or may be one.

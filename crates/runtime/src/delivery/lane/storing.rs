@@ -149,11 +149,18 @@ impl Lane {
                     || time.has_expired(stored.received, stored.message.properties.message_expiry)
             })
         };
+        let may_find_none = !drops || (self.has_interrupted() && !self.prefetcher.is_reading());
         match oldest {
             // At the last check the oldest message had not expired, and it has been evicted since.
             // Wait for the next check, or each call would read it again.
-            Err(_) if !drops && self.now() < self.writer.next_expiry_check() => return false,
+            // The same holds if the last read has found only messages whose exchanges have begun.
+            Err(_) if may_find_none && self.now() < self.writer.next_expiry_check() => {
+                return false;
+            }
             Err(purpose) => {
+                if drops && may_find_none && self.prefetcher.may_read(self.now()) {
+                    self.writer.check_expiry_at(self.now() + EXPIRY_INTERVAL);
+                }
                 let read = self.begin_read(purpose);
                 self.effects.extend(read);
             }
@@ -165,7 +172,10 @@ impl Lane {
                     .inspect(|_| self.writer.requested());
                 self.effects.extend(request);
             }
-            Ok(Some(oldest)) if drops => self.drop_message(oldest, DropPolicy::Oldest),
+            Ok(Some(oldest)) if drops => {
+                self.writer.check_expiry_at(self.now());
+                self.drop_message(oldest, DropPolicy::Oldest);
+            }
             Ok(_) => {
                 self.writer.check_expiry_at(self.now() + EXPIRY_INTERVAL);
                 return false;
