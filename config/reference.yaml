@@ -295,6 +295,10 @@ sessions:
     #   messages: 256
     #   bytes: 1 MiB
 
+    # How long a received message may wait for a common sync, from 0s to 1s. If the broker runs on the same machine, a
+    # power cut can cost the messages of this time. A shorter time wears a flash card more. The default is 1s.
+    # max_sync_delay: 1s
+
     # The topic on which a source retains the number of messages that it has dropped. If this number rises, the bridge
     # reports a condition.
     # drop_counter: $SYS/broker/publish/messages/dropped

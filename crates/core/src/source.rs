@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::fmt;
+use std::time::Duration;
 
 use crate::{
     BoxFuture, Message, Outage, QoS, ReadLimit, Receipt, ReconnectOutcome, RetainedError,
@@ -179,11 +180,15 @@ pub struct SourceWindow {
     pub bytes: u64,
     /// How many messages are unacknowledged now; 0 if the transport does not count them.
     pub in_use: u64,
+    /// No message waits longer for a common sync.
+    pub max_sync_delay: Duration,
 }
 
 impl SourceWindow {
     /// No usual broker stops at fewer unacknowledged messages than this, unless the bridge asks for that.
     pub const SMALLEST: u64 = 10;
+    /// The default of [`Self::max_sync_delay`].
+    pub const USUAL_SYNC_DELAY: Duration = Duration::from_secs(1);
 }
 
 impl Default for SourceWindow {
@@ -193,6 +198,7 @@ impl Default for SourceWindow {
             messages: 1,
             is_declared: false,
             bytes: u64::MAX,
+            max_sync_delay: Self::USUAL_SYNC_DELAY,
             in_use: 0,
         }
     }

@@ -91,6 +91,13 @@ pub trait Step: Send + Sync + fmt::Debug {
         Ok(())
     }
 
+    /// The timer that the step would start for `key` now, if it has saved `value` there. A longer timer is from other
+    /// settings, and is shortened.
+    fn longest_timer(&self, key: &[u8], value: &Bytes) -> Option<Duration> {
+        let _ = (key, value);
+        None
+    }
+
     /// The alarm that is raised now, if the step has saved `value` under `key` for one.
     fn raised_alarm(&self, key: &[u8], value: &[u8]) -> Option<RaisedAlarm> {
         let _ = (key, value);
@@ -188,9 +195,9 @@ pub trait StepState {
     /// Remembers `value` under `key`. A key of any length takes 16 bytes.
     fn remember(&mut self, key: &[u8], value: Bytes);
 
-    /// Reports that the clock of `device` is wrong. The bridge shows this as a condition.
-    fn report_wrong_clock(&mut self, device: &str) {
-        let _ = device;
+    /// Reports a fault of `device`. The bridge shows it as a condition.
+    fn report(&mut self, fault: DeviceFault, device: &str) {
+        let _ = (fault, device);
     }
 
     /// The state that survives a restart.
@@ -200,6 +207,17 @@ pub trait StepState {
     fn durable(&mut self) -> Result<&mut dyn DurableState, StepError> {
         Err(StepError::new("the step has no durable state"))
     }
+}
+
+/// What a step has noticed of a device.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum DeviceFault {
+    /// The time of a reading cannot be right.
+    WrongClock,
+    /// A value of its counter is left out.
+    Outlier,
+    /// Its counter has begun again at 0.
+    Reset,
 }
 
 /// What one step keeps across restarts, by key. Nothing is forgotten unless the step deletes it.
@@ -250,8 +268,8 @@ pub struct ResultBasis {
     pub lateness: Duration,
     /// Names its window in all revisions: the id of its first result.
     pub window: MessageId,
-    /// The earlier windows whose last readings are the start values of this result.
-    pub previous: BTreeSet<MessageId>,
+    /// The other windows whose readings give the values at the borders of this one.
+    pub neighbours: BTreeSet<MessageId>,
 }
 
 /// An alarm that is raised now.

@@ -34,7 +34,7 @@ use crate::delivery::binding;
 use crate::delivery::binding::RunningBinding;
 use crate::delivery::lane::Lane;
 use crate::memory::{ENTRY_OVERHEAD, RuntimeMemory};
-use crate::settlement::window::{SyncDelay, WindowTracker};
+use crate::settlement::window::{SyncDelay, SyncGroupTracker, WindowTracker};
 use crate::settlement::{self, SettlementToken, Urgency};
 use crate::telemetry::ages::ClockReading;
 use crate::telemetry::metrics::SourceMetrics;
@@ -180,6 +180,7 @@ pub(crate) struct Intake {
 struct IntakeState {
     order: RetainedOrder,
     window: WindowTracker,
+    sync_groups: SyncGroupTracker,
     debt: StepDebt,
     /// `now` and `source_window` are read again whenever the intake may have waited.
     now: ClockReading,
@@ -513,6 +514,7 @@ impl Intake {
         let (urgency, delay) = state
             .window
             .arrive(message, (source, is_short), is_urgent, time);
+        state.sync_groups.follow(delay, state.now.monotonic);
         let (store, session) = (self.store.resources(), &self.session);
         match delay {
             SyncDelay::Unchanged => {}
@@ -595,7 +597,9 @@ impl Intake {
             self.trail.archive().keep(&stored, session, kind);
         }
         if routes.has_steps && bindings.iter().any(|it| routes.steps_of(it).is_some()) {
+            let sync_group = routes.states().next().and_then(|_| state.sync_groups.end());
             let arrival = StepArrival {
+                sync_group: sync_group.as_ref(),
                 stored: &stored,
                 kind,
                 is_requested: delivery.replay.is_some_and(|it| it.bindings.is_some()),

@@ -269,8 +269,11 @@ impl StatusReader {
             let steps = route
                 .keys()
                 .find_map(|key| topology.bindings.get(&key)?.steps());
-            symptoms
-                .extend(steps.and_then(|it| it.route.wrong_clocks.symptom(route, now.monotonic)));
+            symptoms.extend(
+                steps
+                    .into_iter()
+                    .flat_map(|it| it.route.device_faults.symptoms(route, now.monotonic)),
+            );
         }
         symptoms.extend(retired::check(&topology, &service, &mut status));
         symptoms.extend(topology.unrouted.symptoms());

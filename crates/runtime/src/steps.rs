@@ -1,12 +1,12 @@
 //! Runs the steps of a route and of its bindings on one message. For the design see
 //! `docs/src/design-steps.md#where-steps-run`.
 
+mod device_faults;
 mod durable;
 mod state;
 mod table;
 mod trial;
 mod writer;
-mod wrong_clocks;
 
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -23,13 +23,13 @@ use bridge_core::{
 use bridge_trail::{DropPolicy, MessageOutcome};
 use tracing::error;
 
+use self::device_faults::DeviceFaults;
 pub(crate) use self::durable::EmittedResult;
 pub(crate) use self::durable::RouteState;
 use self::durable::{Emission, StateTransaction};
 pub(crate) use self::state::{PendingMessage, StateAccess, StepMemory};
 pub use self::trial::{ResendTrial, StepFailure, StepResult, StepTrial};
 pub(crate) use self::writer::StateWriter;
-use self::wrong_clocks::WrongClocks;
 use crate::{BindingSpec, DurableStep, RetainPolicy, RouteSpec, StepSpec};
 
 /// A receiver takes messages with the same value of this header for copies of one message.
@@ -85,7 +85,7 @@ pub(crate) struct RouteSteps {
     durable: Vec<DurableStep>,
     /// Set if there are durable steps.
     pub(crate) state: Option<Arc<RouteState>>,
-    pub(crate) wrong_clocks: WrongClocks,
+    pub(crate) device_faults: DeviceFaults,
 }
 
 /// The steps that the messages of one binding go through.
@@ -285,7 +285,7 @@ impl RouteSteps {
             generation,
             durable,
             state,
-            wrong_clocks: WrongClocks::default(),
+            device_faults: DeviceFaults::default(),
         }
     }
 
@@ -508,8 +508,8 @@ impl<'a> StepPass<'a> {
                 &mut self.state,
                 &mut counts,
             );
-            for device in self.state.wrong_clocks.drain(..) {
-                route.wrong_clocks.add(&device, self.state.now);
+            for (fault, device) in self.state.faults.drain(..) {
+                route.device_faults.add(fault, &device, self.state.now);
             }
             let is_kept =
                 self.arrival != StepArrivalKind::Redriven && (applied.is_ok() || is_lookup);

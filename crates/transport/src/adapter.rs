@@ -53,6 +53,8 @@ impl Session for SessionConfig {
             group: None,
             keeps_messages: false,
             has_qos: true,
+            is_local: self.brokers.first.is_local(),
+            max_sync_delay: self.max_sync_delay,
             exactly_once_obstacle: if self.kind == SessionKind::Ephemeral {
                 Some("is ephemeral")
             } else if self.connections > 1 {

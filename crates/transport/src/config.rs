@@ -66,6 +66,8 @@ pub struct SessionConfig {
     pub receive_maximum: NonZeroU16,
     /// What the user has declared about the window of the broker.
     pub source_window: DeclaredWindow,
+    /// See [`SourceWindow::max_sync_delay`](bridge_core::SourceWindow::max_sync_delay); `None` for its default.
+    pub max_sync_delay: Option<Duration>,
     /// The topic on which the broker retains the number of messages that it has dropped, if any.
     pub drop_counter: Option<Topic>,
     /// The largest packet in bytes that the session accepts.
@@ -133,6 +135,7 @@ impl SessionConfig {
             max_in_flight: protocol.default_window(),
             receive_maximum: NonZeroU16::new(256).expect("256 is not 0"),
             source_window: DeclaredWindow::default(),
+            max_sync_delay: None,
             drop_counter: None,
             max_packet_size: 4 << 20,
             oversized: Oversized::default(),

@@ -89,6 +89,10 @@ struct MqttSessionSection {
     /// How much the broker sends without an acknowledgement, and without dropping a message; up to
     /// half of it may wait for a destination or for a common sync.
     source_window: DeclaredWindow,
+    /// How long a received message may wait for a common sync; the default is `1s`. A shorter time wears a flash card
+    /// more. A longer one loses more if the broker and the bridge lose their power together.
+    #[schemars(transform = duration("0s", "1s"))]
+    max_sync_delay: Option<Duration>,
     /// The topic on which a source retains the number of messages that it has dropped, for Mosquitto
     /// `$SYS/broker/publish/messages/dropped`; a rise is the condition `source_loss`.
     drop_counter: Option<String>,
@@ -311,6 +315,7 @@ fn read_session(
             .unwrap_or(fields.protocol.default_window()),
         receive_maximum: fields.receive_maximum,
         source_window: fields.source_window,
+        max_sync_delay: fields.max_sync_delay,
         drop_counter,
         max_packet_size: fields.max_packet_size,
         oversized: fields.on_too_large,

@@ -3,6 +3,7 @@
 mod budgets;
 mod connect;
 mod limits;
+mod power_cuts;
 mod promises;
 mod two_way;
 
@@ -43,8 +44,8 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
         if let Some(limits) = config.as_ref().and_then(limits::to_json) {
             answer.insert("limits".to_owned(), limits);
         }
-        if let Some(note) = config.as_ref().and_then(two_way::note) {
-            answer.insert("notes".to_owned(), vec![note].into());
+        if let Some(notes) = config.as_ref().map(notes).filter(|it| !it.is_empty()) {
+            answer.insert("notes".to_owned(), notes.into());
         }
         if let Some(config) = &config {
             answer.insert("promises".to_owned(), promises::to_json(config));
@@ -87,7 +88,7 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
             promises::render(&config),
             budgets::render(&config)
         ))?;
-        if let Some(note) = two_way::note(&config) {
+        for note in notes(&config) {
             output::print(format!("note: {note}\n"))?;
         }
         if let Some(brokers) = args.connect.run(&config)? {
@@ -98,4 +99,10 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
         }
     }
     Ok(code)
+}
+
+/// What may be wrong, although the file cannot show it.
+fn notes(config: &bridge_service::Config) -> Vec<String> {
+    let two_way = two_way::note(config).into_iter();
+    two_way.chain(power_cuts::notes(config)).collect()
 }

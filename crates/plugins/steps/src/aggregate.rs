@@ -9,8 +9,10 @@
 //! | the windows of one key, and when they are sent | `series` |
 //! | one window, and its result | `window` |
 //! | the arithmetic of one number | `field` |
+//! | the outliers, the resets and the increase of a counter | `counter` |
 
 mod calendar;
+mod counter;
 mod field;
 mod series;
 mod window;
@@ -22,9 +24,10 @@ use bridge_config::types::{Expression, duration};
 use bridge_core::codec::DecodeError;
 use bridge_core::quantity::show_duration;
 use bridge_core::{
-    Durability, DurableState, EventTime, InvalidStep, Step, StepArrivalKind, StepError, StepInput,
-    StepOutput, StepState, Timestamp,
+    DeviceFault, Durability, DurableState, EventTime, InvalidStep, Step, StepArrivalKind,
+    StepError, StepInput, StepOutput, StepState, Timestamp,
 };
+use bytes::Bytes;
 use jaq_json::Val;
 use jaq_std::ValT as _;
 use schemars::JsonSchema;
@@ -32,8 +35,7 @@ use serde::Deserialize;
 
 use self::calendar::Calendar;
 use self::field::Ties;
-use self::series::Series;
-use self::window::TimeWindow;
+use self::series::{Series, SeriesContext};
 use crate::failure::Failure;
 use crate::jq::{Program, type_name};
 use crate::key::{StateKey, compile};
@@ -68,8 +70,8 @@ pub struct AggregateSettings {
     /// source is connected; the default is twice `every`.
     #[schemars(transform = duration("1s", "730d"))]
     pub idle: Option<Duration>,
-    /// A late reading corrects its window until the newest reading of its key is this far past the end of that window.
-    /// For a counter or a level, a reading can also be too late if it is more than this older than the newest one. The
+    /// A late reading corrects its window until two readings of its key in a row are this far past the end of that window.
+    /// For a level, a reading can also be too late if it is more than this older than the newest one. The
     /// default is twice `every`, but at most `15m`.
     #[schemars(transform = duration("1s", "730d"))]
     pub lateness: Option<Duration>,
@@ -95,7 +97,7 @@ pub struct AggregateSettings {
 pub enum ReadingKind {
     /// Each one stands alone, like a temperature that is sent every minute, or the energy since the last reading.
     Sample,
-    /// It only rises, or begins again at 0. A result also has its `increase`, its `rate` per second, and `resets`.
+    /// It only rises, or begins again at 0. A result also has its `increase`, its `rate` per second, `resets` and `outliers`.
     Counter,
     /// It holds until the next reading, like a power that is sent on change. The `mean` is the mean over time.
     Level,
@@ -193,31 +195,51 @@ impl Aggregate {
         ))
     }
 
-    fn too_late(&self, time: EventTime, series: &Series) -> StepError {
+    fn too_late(&self, time: EventTime, series: &Series) -> Result<StepOutput, StepError> {
+        if self.late == LatePolicy::Drop {
+            return Ok(StepOutput::Drop);
+        }
         let behind = series.watermark.after(self.lateness).since(time);
         let behind = show_duration(Duration::from_secs(behind.as_secs() + 1));
         let remedy = match self.kind {
-            ReadingKind::Counter => "its increase is in the window of the next reading",
+            ReadingKind::Counter => "its increase is part of that between the readings around it",
             _ => RESEND,
         };
-        StepError::new(format_args!(
-            "the reading is too late: it is about {behind} older than the newest one of its key, and its window can be corrected for only {} (`lateness`); {remedy}",
+        Err(StepError::new(format_args!(
+            "the reading is too late: it is about {behind} older than the latest ones of its key, and its window can be corrected for only {} (`lateness`); {remedy}",
             show_duration(self.lateness)
-        ))
+        )))
     }
 
-    fn save(
-        &self,
-        key: &[u8],
-        series: &Series,
-        state: &mut dyn DurableState,
-    ) -> Result<(), StepError> {
-        let timer = if series.has_unsent() {
+    /// The timer of a key: until its windows close, or until it is forgotten.
+    fn timer_of(&self, series: &Series) -> Duration {
+        if series.has_unsent() {
             self.idle
         } else {
             self.forget_after
-        };
-        state.save(key, series.encode(), Some(timer))
+        }
+    }
+
+    /// The index of the window for a reading, and the time with which the reading counts there.
+    fn place(
+        series: &mut Series,
+        input: &StepInput<'_>,
+        cx: &mut SeriesContext<'_>,
+    ) -> Result<(usize, EventTime), AddError> {
+        let (mut time, step) = (input.time(), cx.step);
+        match series.window_at(step.within(time), cx) {
+            Err(AddError::Late) => {}
+            found => return Ok((found?, time)),
+        }
+        let is_far = series.watermark.since(input.received.into()) > step.forget_after;
+        if is_from_the_future(series.watermark, input) && (input.has_own_time() || is_far) {
+            // The clocks were ahead. Otherwise all readings would be too late until they have caught up.
+            std::mem::take(series).flush(true, cx)?;
+        } else if !input.has_own_time() {
+            // The clock of the bridge was set back, which must cost no reading (I42).
+            time = series.latest();
+        }
+        Ok((series.window_at(step.within(time), cx)?, time))
     }
 }
 
@@ -232,6 +254,12 @@ enum AddError {
     NoWindow,
     #[error("the state of this key cannot be read: {0}")]
     Damaged(#[from] DecodeError),
+}
+
+impl From<AddError> for StepError {
+    fn from(error: AddError) -> Self {
+        Self::new(error)
+    }
 }
 
 const fn wrong_value(got: &'static str) -> Failure {
@@ -268,7 +296,7 @@ impl Step for Aggregate {
         input: &StepInput<'_>,
         state: &mut dyn StepState,
     ) -> Result<StepOutput, StepError> {
-        let state = state.durable()?;
+        let durable = state.durable()?;
         let may_be_counted = match input.arrival {
             // When the bridge subscribes, the broker sends its retained messages again. They are
             // old readings, so they are ignored.
@@ -282,40 +310,42 @@ impl Step for Aggregate {
             StepArrivalKind::Repeated | StepArrivalKind::Unmarked => true,
             StepArrivalKind::First => self.duplicates == DuplicatePolicy::Drop,
         };
-        if may_be_counted && input.has_own_time() && state.has_seen() {
+        if may_be_counted && input.has_own_time() && durable.has_seen() {
             return Ok(StepOutput::Drop);
         }
-        let (key, time) = (self.key.json(input)?, input.time());
+        let key = self.key.json(input)?;
         let numbers = guard::run(input, || self.numbers(input))?;
-        let mut series = Series::load(&key, state)?;
-        if is_from_the_future(series.watermark, input) {
-            series.send(&key, self, state, |_| true)?;
-            series = Series::default();
-        }
-        let within = self.within(time);
+        let cx = &mut SeriesContext {
+            key: &key,
+            step: self,
+            state: durable,
+        };
+        let mut series = Series::load(cx)?;
+        let (index, time) = match Self::place(&mut series, input, cx) {
+            Err(AddError::Late) => return self.too_late(input.time(), &series),
+            place => place?,
+        };
         let ties = match self.kind {
             ReadingKind::Counter if input.has_own_time() => Ties::ByValue,
             _ => Ties::ByArrival,
         };
-        let open = |(start, end)| TimeWindow::new(&key, (start, end), self.kind, state);
-        let added = series
-            .window_at(within, || self.calendar.window_of(within), open)
-            .and_then(|index| series.add(index, (time, ties), numbers));
-        let result = match added {
-            Ok(result) => result,
-            Err(AddError::Late) if self.late == LatePolicy::Drop => return Ok(StepOutput::Drop),
-            Err(AddError::Late) => return Err(self.too_late(time, &series)),
-            Err(error) => return Err(StepError::new(error)),
+        let result = match series.add(index, (time, ties), numbers) {
+            Err(AddError::Late) => return self.too_late(time, &series),
+            result => result?,
         };
-        // A late reading of a counter takes a part of the increase from the next window. If that one is
-        // corrected, the window of the reading has to be sent too, or the total would be too low.
-        let until = series.corrected_until().map_or(time, |end| end.max(time));
-        series.send(&key, self, state, |window| window.end <= until)?;
-        // Limit the time to the arrival. Otherwise one reading from a clock that is ahead would
+        // Limit the time to the arrival. Otherwise readings from a clock that is ahead would
         // make correct readings count as late.
-        let newest = within.min(input.received.into());
-        series.advance(newest.before(self.lateness), input.has_own_time())?;
-        self.save(&key, &series, state)?;
+        let newest = self.within(time).min(input.received.into());
+        let change = series.advance((index, time), (newest, input.has_own_time()), cx)?;
+        durable.save(&key, series.encode(), Some(self.timer_of(&series)))?;
+        for (count, fault) in [
+            (change.outliers, DeviceFault::Outlier),
+            (change.resets, DeviceFault::Reset),
+        ] {
+            if count > 0 {
+                state.report(fault, &StateKey::shown(&key));
+            }
+        }
         Ok(StepOutput::Merge(result))
     }
 
@@ -337,16 +367,31 @@ impl Step for Aggregate {
         _: Timestamp,
         state: &mut dyn DurableState,
     ) -> Result<(), StepError> {
-        let mut series = Series::load(key, state)?;
-        if !series.has_unsent() {
+        let cx = &mut SeriesContext {
+            key,
+            step: self,
+            state,
+        };
+        let mut series = Series::load(cx)?;
+        let is_forgotten = !series.has_unsent();
+        series.flush(is_forgotten, cx)?;
+        if is_forgotten {
             state.delete(key);
             return Ok(());
         }
-        series.send(key, self, state, |_| true)?;
-        self.save(key, &series, state)
+        state.save(key, series.encode(), Some(self.timer_of(&series)))
     }
 
     fn on_end(&self, key: &[u8], state: &mut dyn DurableState) -> Result<(), StepError> {
-        Series::load(key, state)?.send(key, self, state, |_| true)
+        let cx = &mut SeriesContext {
+            key,
+            step: self,
+            state,
+        };
+        Ok(Series::load(cx)?.flush(true, cx)?)
+    }
+
+    fn longest_timer(&self, _: &[u8], value: &Bytes) -> Option<Duration> {
+        Some(self.timer_of(&Series::decode(value).ok()?))
     }
 }

@@ -25,7 +25,7 @@ use serde::Deserialize;
 use crate::jq::Program;
 use crate::key::StateKey;
 use crate::own_time::is_from_the_future;
-use crate::{guard, json};
+use crate::{DuplicatePolicy, guard, json};
 
 /// The first byte of a key of the state.
 const CONDITION: u8 = b'c';
@@ -62,6 +62,9 @@ pub struct AlarmSettings {
     pub silent_after: Option<Duration>,
     /// A jq expression for what has alarms of its own, such as `.device`. The default is the topic.
     pub key: Option<Expression>,
+    /// What happens if a reading is published twice, with the same topic, payload and own time.
+    #[schemars(extend("default" = "count"))]
+    pub duplicates: DuplicatePolicy,
     /// Tells its state from that of another such step in the same list.
     pub id: Option<String>,
 }
@@ -74,6 +77,7 @@ pub struct Alarm {
     clear: Option<Program>,
     delay: Duration,
     silent_after: Option<Duration>,
+    duplicates: DuplicatePolicy,
     /// Includes the setting `key`, so that changing it starts an empty state. Otherwise the old
     /// keys would get no more readings and would all be reported as silent.
     state_name: String,
@@ -126,6 +130,7 @@ impl Alarm {
             clear: compile_condition("clear", settings.clear)?,
             delay: settings.delay.unwrap_or_default(),
             silent_after: settings.silent_after,
+            duplicates: settings.duplicates,
         })
     }
 
@@ -243,11 +248,12 @@ impl Step for Alarm {
         }
         let (key, state) = (self.key.json(input)?, state.durable()?);
         let key = |cause| AlarmKey([&[cause], &key[..]].concat());
-        let is_known =
-            input.arrival != StepArrivalKind::First && input.has_own_time() && state.has_seen();
-        // Drop a known reading, unless its source does not mark redeliveries. Then it may be a new
+        let is_first = input.arrival == StepArrivalKind::First;
+        let may_be_known = !is_first || self.duplicates == DuplicatePolicy::Drop;
+        let is_known = may_be_known && input.has_own_time() && state.has_seen();
+        // Drop a known reading, unless it is not marked as a redelivery. Then it may be a new
         // reading of a device whose clock has stopped, and still shows that the device is alive.
-        if is_known && input.arrival != StepArrivalKind::Unmarked {
+        if is_known && !is_first && input.arrival != StepArrivalKind::Unmarked {
             return Ok(StepOutput::Drop);
         }
         let mut change = self.check_silence(&key(SILENCE), input, state)?;
@@ -296,6 +302,10 @@ impl Step for Alarm {
         }
         state.delete(&key.0);
         Ok(())
+    }
+
+    fn longest_timer(&self, key: &[u8], value: &Bytes) -> Option<Duration> {
+        (self.silent_after).filter(|_| key.first() == Some(&SILENCE) && value.is_empty())
     }
 
     fn raised_alarm(&self, key: &[u8], value: &[u8]) -> Option<RaisedAlarm> {

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use bridge_config::types::{Expression, duration, short_for};
 use bridge_core::{
-    EventTime, InvalidStep, Step, StepError, StepInput, StepOutput, StepState, decimal_to_nanos,
+    DeviceFault, EventTime, InvalidStep, Step, StepError, StepInput, StepOutput, StepState,
+    decimal_to_nanos,
 };
 use jaq_json::Val;
 use jiff::civil::DateTime;
@@ -262,7 +263,10 @@ impl Step for OwnTime {
         if let Some(time) = time {
             return Ok(StepOutput::Replace(vec![input.payload.clone().at(time)]));
         }
-        state.report_wrong_clock(&StateKey::shown(&self.key.json(input)?));
+        state.report(
+            DeviceFault::WrongClock,
+            &StateKey::shown(&self.key.json(input)?),
+        );
         match self.on_wrong_clock {
             WrongClockPolicy::UseArrival => Ok(StepOutput::Pass),
             WrongClockPolicy::DeadLetter => Err(StepError::new(format_args!(

@@ -102,6 +102,10 @@ impl Step for StepWithTables {
         self.step.on_end(key, state)
     }
 
+    fn longest_timer(&self, key: &[u8], value: &bytes::Bytes) -> Option<std::time::Duration> {
+        self.step.longest_timer(key, value)
+    }
+
     fn raised_alarm(&self, key: &[u8], value: &[u8]) -> Option<RaisedAlarm> {
         self.step.raised_alarm(key, value)
     }

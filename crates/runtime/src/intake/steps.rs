@@ -13,6 +13,7 @@ use super::{Intake, UNSETTLED_PARTS};
 use crate::delivery::binding;
 use crate::delivery::binding::RunningBinding;
 use crate::memory::{ENTRY_OVERHEAD, RuntimeMemory};
+use crate::settlement::window::SyncGroupEnd;
 use crate::settlement::{self, SettlementToken, Urgency};
 use crate::steps::{
     BindingSteps, EmittedResult, PendingMessage, RouteState, StepPass, StepRun, TIME_SLICE,
@@ -39,6 +40,8 @@ pub(super) struct StepArrival<'a> {
     /// A binding has asked for this retained message again.
     pub(super) is_requested: bool,
     pub(super) urgency: &'a Urgency,
+    /// Set if its changes of the durable state may wait for a common sync.
+    pub(super) sync_group: Option<&'a SyncGroupEnd>,
 }
 
 /// Acknowledges a received message when all messages that the steps have made of it have settled.
@@ -181,6 +184,7 @@ impl Intake {
             kind,
             is_requested: false,
             urgency,
+            sync_group: None,
         };
         let emitted =
             self.dispatch_through_steps(routes, arrival, &bindings, (receipt, share), debt);
@@ -196,6 +200,7 @@ impl Intake {
             kind,
             is_requested,
             urgency,
+            sync_group,
         }: StepArrival<'_>,
         bindings: &[Arc<RunningBinding>],
         (acknowledge, mut share): (Receipt, OwnedSemaphorePermit),
@@ -280,7 +285,7 @@ impl Intake {
         }
         let mut tokens = settlement::tokens(Receipt::new(end), empty, count, urgency).into_iter();
         for (state, token) in pass.changed.iter().zip(tokens.by_ref()) {
-            state.settle_after_write(token);
+            state.settle_after_write(token, sync_group);
         }
         let now = ClockReading::of(&*self.clock);
         for (message, group) in outputs {

@@ -7,6 +7,7 @@
 //! second. All bindings of a source share its window, so no single lane can see this.
 
 mod estimate;
+mod sync_group;
 mod sync_pacer;
 
 use std::collections::VecDeque;
@@ -17,6 +18,7 @@ use bridge_core::{Clock, Message, QoS, SourceWindow};
 use parking_lot::{Mutex, MutexGuard};
 
 use self::estimate::WindowEstimate;
+pub(crate) use self::sync_group::{SyncGroupEnd, SyncGroupTracker};
 pub(crate) use self::sync_pacer::SyncDelay;
 use self::sync_pacer::SyncPacer;
 use crate::settlement::Urgency;

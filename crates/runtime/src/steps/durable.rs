@@ -23,6 +23,7 @@ use super::table::{DurableTable, SavedValue, TableKey};
 use crate::RouteSpec;
 use crate::route::spec::DurableStep;
 use crate::settlement::SettlementToken;
+use crate::settlement::window::SyncGroupEnd;
 
 /// The key of a result that has not settled begins with this, and with the number of the result.
 const RESULT: &[u8] = b"\0";
@@ -48,10 +49,12 @@ pub(crate) struct RouteState {
     pub(crate) table: Mutex<DurableTable>,
     /// The messages that settle when the changes so far are written.
     pub(super) unwritten: Mutex<Vec<SettlementToken>>,
+    /// The group of the first one of these messages, if their write may wait for its end.
+    pub(super) sync_group: Mutex<Option<SyncGroupEnd>>,
     /// This lock is taken before that of the table.
     results: Mutex<ResultLedger>,
-    /// The name of each step of the route, and whether its timers run.
-    steps: Mutex<Vec<(Bytes, bool)>>,
+    /// Each step of the route, and whether its timers run.
+    steps: Mutex<Vec<(DurableStep, bool)>>,
     /// How many keys belong to steps that the route does not have.
     pub(crate) orphaned: AtomicU64,
     /// How many messages have failed because the budget had no room for their state.
@@ -124,6 +127,7 @@ impl RouteState {
             table: Mutex::new(DurableTable::new(budget.used.clone())),
             budget,
             unwritten: Mutex::default(),
+            sync_group: Mutex::default(),
             results: Mutex::default(),
             orphaned: AtomicU64::default(),
             refused: AtomicU64::default(),
@@ -181,13 +185,13 @@ impl RouteState {
         let is_fed = |at| route.bindings.get(at).is_some_and(|it| route.feeds(it));
         let new = steps
             .iter()
-            .map(|step| (step.name.clone(), step.binding.is_none_or(is_fed)));
+            .map(|step| (step.clone(), step.binding.is_none_or(is_fed)));
         let before = std::mem::replace(&mut *self.steps.lock(), new.collect());
-        for (name, _) in before
+        for (old, _) in before
             .iter()
-            .filter(|(name, _)| steps.iter().all(|it| it.name != name))
+            .filter(|(old, _)| steps.iter().all(|it| it.name != old.name))
         {
-            let keys = self.table.lock().delete_all(name);
+            let keys = self.table.lock().delete_all(&old.name);
             if keys > 0 {
                 warn!(event = "step_state_deleted", route = %route.name, keys, "the route no longer has a step, so its state is deleted");
             }
@@ -198,8 +202,12 @@ impl RouteState {
 
     fn follow_steps(&self) {
         let steps = self.steps.lock().clone();
-        let step = |key: &[u8]| steps.iter().find(|(name, _)| key.starts_with(name));
+        let step = |key: &[u8]| steps.iter().find(|(it, _)| key.starts_with(&it.name));
         let mut table = self.table.lock();
+        table.limit_timers(|key, value| {
+            let (step, _) = step(key)?;
+            (step.spec.step).longest_timer(key.strip_prefix(&*step.name)?, value)
+        });
         table.select_timers(|key| step(key).is_some_and(|(_, has_timers)| *has_timers));
         let orphaned = table
             .iter()
@@ -264,9 +272,19 @@ impl RouteState {
         table.iter().filter_map(alarm).collect()
     }
 
-    /// Settles `token` when the changes so far are on disk.
-    pub(crate) fn settle_after_write(&self, token: SettlementToken) {
-        self.unwritten.lock().push(token);
+    /// Settles `token` when the changes so far are on disk. That may wait for the end of its `group`.
+    pub(crate) fn settle_after_write(
+        &self,
+        mut token: SettlementToken,
+        group: Option<&SyncGroupEnd>,
+    ) {
+        // The message waits for no destination, so it is no reason to store other messages sooner.
+        token.release_window();
+        let mut unwritten = self.unwritten.lock();
+        if unwritten.is_empty() {
+            *self.sync_group.lock() = group.cloned();
+        }
+        unwritten.push(token);
         self.changed.notify_one();
     }
 

@@ -9,7 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Bytes, DurableState, EventTime, MemoryBudget, Message, Remembered, StepError, StepState, Topic,
+    Bytes, DeviceFault, DurableState, EventTime, MemoryBudget, Message, Remembered, StepError,
+    StepState, Topic,
 };
 use foldhash::fast::RandomState;
 use parking_lot::{Mutex, MutexGuard};
@@ -80,8 +81,8 @@ pub(crate) struct StateAccess<'a> {
     pub(super) now: Duration,
     /// The reading's own time, which counts in place of `now`.
     pub(super) own_time: Option<EventTime>,
-    /// The devices whose clocks a step has found to be wrong.
-    pub(super) wrong_clocks: Vec<String>,
+    /// The faults that a step has found, each with its device.
+    pub(super) faults: Vec<(DeviceFault, String)>,
     /// Set while a durable step runs.
     pub(super) transaction: Option<StateTransaction>,
     /// The generation of the route, the binding, and the position of the step.
@@ -212,7 +213,7 @@ impl<'a> StateAccess<'a> {
             topic,
             now,
             own_time: None,
-            wrong_clocks: Vec::new(),
+            faults: Vec::new(),
             transaction: None,
             step: [0; 3],
             bypass: false,
@@ -325,9 +326,9 @@ impl StepState for StateAccess<'_> {
         self.write(key, &value, Some(own));
     }
 
-    fn report_wrong_clock(&mut self, device: &str) {
-        if self.wrong_clocks.last().is_none_or(|last| last != device) {
-            self.wrong_clocks.push(device.to_owned());
+    fn report(&mut self, fault: DeviceFault, device: &str) {
+        if (self.faults.last()).is_none_or(|last| (last.0, last.1.as_str()) != (fault, device)) {
+            self.faults.push((fault, device.to_owned()));
         }
     }
 

@@ -11,10 +11,12 @@
 //!
 //! Two kinds of key are no entries. The key [`CLOCK`] has the time of that clock in place of a timer. The key
 //! [`SEEN`] with the name of a step has further digests of messages for that step, eight bytes each.
+//! A key behind [`DELTA`] has the [difference](delta) to its value before.
 
+mod delta;
 mod seen;
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -23,12 +25,14 @@ use bridge_core::codec::{ByteReader, DecodeError, put_long, put_varint};
 use bridge_core::{Bytes, Topic};
 use foldhash::fast::RandomState;
 
+use self::delta::DeltaEncoder;
 use self::seen::SeenMessages;
 
-/// Version 1 had no clock, so its timers read like those of a clock at 0.
-const VERSION: u8 = 2;
+/// Version 1 had no clock, so its timers read like those of a clock at 0. Version 2 had no deltas.
+const VERSION: u8 = 3;
 const SEEN: &[u8] = b"\x01";
 const CLOCK: &[u8] = b"\x02";
+const DELTA: &[u8] = b"\x03";
 /// The topic of a change that is no entry.
 const NO_TOPIC: &str = "-";
 /// The memory of one key beside its bytes: its places in the tables, and their free places.
@@ -52,8 +56,8 @@ pub(crate) struct DurableTable {
     /// The timers, sorted by the earliest time at which each can expire. Restarting a timer does
     /// not update this time, so it may expire later.
     places: BTreeSet<(Duration, TableKey)>,
-    /// The keys that have changed since the last record.
-    changed: HashSet<TableKey, RandomState>,
+    /// The keys that have changed since the last record, each with the value that the records give it.
+    changed: HashMap<TableKey, Option<Bytes>, RandomState>,
     /// The messages that have changed the state, by the name of each step.
     seen: BTreeMap<Bytes, SeenMessages>,
     /// For how long the source has delivered messages, in all runs of the bridge.
@@ -94,7 +98,7 @@ impl DurableTable {
         Self {
             entries: HashMap::default(),
             places: BTreeSet::new(),
-            changed: HashSet::default(),
+            changed: HashMap::default(),
             seen: BTreeMap::new(),
             clock: Duration::ZERO,
             is_clock_due: false,
@@ -126,7 +130,9 @@ impl DurableTable {
         saved: SavedValue,
         timer: Option<Duration>,
     ) -> bool {
-        let same = self.entries.get(&key).filter(|old| old.saved == saved);
+        let old = self.entries.get(&key);
+        let old_value = old.map(|old| old.saved.value.clone());
+        let same = old.filter(|old| old.saved == saved);
         let before = same.map(|old| old.timer.map(|timer| timer.written));
         let timer = timer.map(|length| {
             let expires = self.clock.saturating_add(length);
@@ -140,7 +146,9 @@ impl DurableTable {
         });
         let is_changed = before != Some(timer.map(|timer| timer.written));
         let key = self.insert(key, saved, timer);
-        self.changed.extend(is_changed.then_some(key));
+        if is_changed {
+            self.changed.entry(key).or_insert(old_value);
+        }
         is_changed
     }
 
@@ -148,7 +156,7 @@ impl DurableTable {
     pub(super) fn delete(&mut self, key: &[u8]) -> bool {
         let removed = self.remove(key);
         let was_there = removed.is_some();
-        self.changed.extend(removed);
+        self.changed.extend(removed.map(|key| (key, None)));
         was_there
     }
 
@@ -255,6 +263,17 @@ impl DurableTable {
         }
     }
 
+    /// Shortens each timer to the time that `longest` returns for its key and its value.
+    pub(super) fn limit_timers(&mut self, longest: impl Fn(&[u8], &Bytes) -> Option<Duration>) {
+        for (key, entry) in &mut self.entries {
+            if let Some(timer) = &mut entry.timer
+                && let Some(length) = longest(key, &entry.saved.value)
+            {
+                timer.expires = timer.expires.min(self.clock.saturating_add(length));
+            }
+        }
+    }
+
     /// Removes the first timer that expires at `until` or earlier, and returns its key with its topic.
     pub(super) fn expire(&mut self, until: Duration) -> Option<(TableKey, Topic)> {
         self.first_deadline(until)?;
@@ -296,12 +315,20 @@ impl DurableTable {
             return records;
         }
         encode(&mut record, CLOCK, Some((NO_TOPIC, &[], Some(self.clock))));
-        for key in &changed {
-            encode(
-                &mut record,
-                key,
-                self.entries.get(key).map(TableEntry::parts),
-            );
+        let mut deltas = DeltaEncoder::default();
+        for (key, old) in &changed {
+            let parts = self.entries.get(key).map(TableEntry::parts);
+            let both = old.as_ref().zip(parts).filter(|_| !is_snapshot);
+            match both.and_then(|(old, (topic, new, time))| {
+                Some((topic, deltas.between(old, new)?, time))
+            }) {
+                Some((topic, delta, time)) => encode(
+                    &mut record,
+                    &[DELTA, key].concat(),
+                    Some((topic, &delta, time)),
+                ),
+                None => encode(&mut record, key, parts),
+            }
         }
         for (step, seen) in &mut self.seen {
             let new = seen.take_new();
@@ -317,7 +344,7 @@ impl DurableTable {
             .then(|| self.entries.iter())
             .into_iter()
             .flatten();
-        for (key, entry) in others.filter(|(key, _)| !changed.contains(*key)) {
+        for (key, entry) in others.filter(|(key, _)| !changed.contains_key(*key)) {
             if record.len() >= SNAPSHOT_RECORD_BYTES {
                 records.push(std::mem::replace(&mut record, vec![VERSION]));
             }
@@ -348,11 +375,9 @@ impl DurableTable {
                 for digest in value.as_chunks().0 {
                     self.add_seen(&step, u64::from_le_bytes(*digest));
                 }
-            } else {
-                let saved = SavedValue {
-                    topic: Topic::parse(topic).map_err(|_| DecodeError("a topic is invalid"))?,
-                    value: Bytes::copy_from_slice(value),
-                };
+            } else if let Some((key, value)) = self.value_in(key, value) {
+                let topic = Topic::parse(topic).map_err(|_| DecodeError("a topic is invalid"))?;
+                let saved = SavedValue { value, topic };
                 let timer = time.map(|written| Timer {
                     expires: written,
                     written,
@@ -362,6 +387,15 @@ impl DurableTable {
         }
         self.forget_changes();
         Ok(())
+    }
+
+    /// The key and the value that a change gives. A delta gives none if its record is stored twice, or if the records
+    /// before it are removed, because a snapshot follows.
+    fn value_in<'a>(&self, key: &'a [u8], value: &[u8]) -> Option<(&'a [u8], Bytes)> {
+        match key.strip_prefix(DELTA) {
+            Some(key) => Some((key, delta::apply(&self.get(key)?.value, value)?.into())),
+            None => Some((key, Bytes::copy_from_slice(value))),
+        }
     }
 }
 
@@ -444,6 +478,25 @@ mod tests {
         }
         assert_eq!(expired_after(&mut read, 39), "");
         assert_eq!(expired_after(&mut read, 26), "a");
+    }
+
+    #[test]
+    fn a_record_is_as_large_as_its_change_and_may_be_read_twice() {
+        let (mut table, mut read) = (
+            DurableTable::new(Arc::default()),
+            DurableTable::new(Arc::default()),
+        );
+        let number = |n: u64| n.wrapping_mul(0x9E37_79B9_7F4A_7C15).to_string();
+        for first in 0..20 {
+            let value: String = (first..first + 500).map(number).collect();
+            save(&mut table, "a", &value, None);
+            let record = table.take_records(false).concat();
+            assert!(first == 0 || record.len() < 150, "{} bytes", record.len());
+            read.replay(&record)
+                .and_then(|()| read.replay(&record))
+                .unwrap();
+            assert_eq!(read.get(b"a"), table.get(b"a"));
+        }
     }
 
     #[test]

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    ConnectionLimits, MemoryBudget, MessageId, Outgoing, QoS, Reason, StepArrivalKind,
+    ConnectionLimits, DeviceFault, MemoryBudget, MessageId, Outgoing, QoS, Reason, StepArrivalKind,
     StoredMessage, Timestamp,
 };
 
@@ -118,7 +118,10 @@ impl StepTrial {
 
     /// The devices whose times the step `time` has taken for wrong.
     pub fn wrong_clocks(&self) -> Vec<String> {
-        self.steps.route.wrong_clocks.devices()
+        self.steps
+            .route
+            .device_faults
+            .devices(DeviceFault::WrongClock)
     }
 
     /// `text` without the secrets of the headers and parameters of the binding.

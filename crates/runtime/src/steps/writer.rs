@@ -80,6 +80,12 @@ impl StateWriter {
         let (table, mut log) = self.stop.run_until_cancelled(load).await??;
         self.state.replace_table(Some(table));
         loop {
+            let group = self.state.sync_group.lock().clone();
+            if let Some(group) = group {
+                self.stop
+                    .run_until_cancelled(group.reached(&*self.clock))
+                    .await;
+            }
             let changed = self.state.changed.notified();
             if !self.write_batch(&mut log).await?
                 && self.stop.run_until_cancelled(changed).await.is_none()

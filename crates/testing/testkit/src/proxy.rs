@@ -223,6 +223,13 @@ impl Proxy {
             .send_modify(|line| line.to_client_stalled = true);
     }
 
+    /// Holds the data of the clients. Data from the server still arrives.
+    pub fn stall_clients(&self) {
+        self.shared
+            .line
+            .send_modify(|line| line.to_server_stalled = true);
+    }
+
     /// Lets data through again, beginning with the data that was held.
     pub fn resume(&self) {
         self.shared.line.send_modify(|line| {

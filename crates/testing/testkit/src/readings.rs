@@ -38,22 +38,32 @@ pub fn sums(readings: &[MeterReading], length: i64) -> WindowNumbers {
     windows
 }
 
-/// The `increase` of a counter. A reading at the very end of a window belongs to it, and a counter that
-/// falls by more than a tenth has begun again at 0.
+/// The `increase` of a counter that rises evenly between its true readings. It has begun again at 0 if it falls.
+/// A part of an increase is rounded down.
 pub fn increases(readings: &[MeterReading], length: i64) -> WindowNumbers {
-    let (mut windows, mut before) = (WindowNumbers::new(), None);
-    let mut sorted = readings.to_vec();
-    // Of two readings with one time, the higher one is the later one.
-    sorted.sort_unstable();
-    for reading in sorted {
-        let (start, value) = ((reading.millis - 1) / length * length, reading.thousandths);
-        windows.entry(start).or_insert(vec![0])[0] += match before.replace(value) {
-            None => 0,
-            Some(before) if before * 9 <= value * 10 => value - before,
-            Some(_) => value,
+    let sorted = in_time_order(readings);
+    let used_until = |time: i64| -> i64 {
+        let part = |[from, to]: &[MeterReading; 2]| {
+            let fell = to.thousandths < from.thousandths;
+            let whole = to.thousandths - if fell { 0 } else { from.thousandths };
+            match time {
+                _ if time >= to.millis => whole,
+                _ if time <= from.millis => 0,
+                _ => whole * (time - from.millis) / (to.millis - from.millis),
+            }
         };
-    }
-    windows
+        sorted.array_windows().map(part).sum()
+    };
+    // A reading at the very end of a window belongs to it.
+    let numbers = sorted.iter().map(|it| (it.millis - 1) / length);
+    let numbers = numbers.clone().min().unwrap_or(1)..=numbers.max().unwrap_or(0);
+    let window = |start| (start, vec![used_until(start + length) - used_until(start)]);
+    numbers.map(|it| it * length).map(window).collect()
+}
+
+/// The true count in thousandths of a meter that has run for `millis`. Its consumption is uneven.
+pub const fn true_count(millis: i64) -> i64 {
+    1_000_000 + millis + millis / 7_000 * 5_000
 }
 
 /// The `mean` of a value that holds until the next reading, rounded to thousandths.

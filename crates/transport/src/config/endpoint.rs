@@ -59,6 +59,14 @@ pub struct Endpoint {
 }
 
 impl Endpoint {
+    /// Whether the broker runs on this machine.
+    pub fn is_local(&self) -> bool {
+        match &self.place {
+            BrokerAddress::Unix(_) => true,
+            BrokerAddress::Tcp(address) => address.is_loopback() && self.proxy.is_none(),
+        }
+    }
+
     /// Plain TCP.
     pub const fn tcp(address: Address) -> Self {
         Self {

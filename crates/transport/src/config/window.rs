@@ -40,6 +40,9 @@ impl SessionConfig {
             is_declared: messages.is_some(),
             bytes: bytes.unwrap_or(USUAL_BYTES),
             in_use,
+            max_sync_delay: self
+                .max_sync_delay
+                .unwrap_or(SourceWindow::USUAL_SYNC_DELAY),
         }
     }
 }

@@ -99,15 +99,11 @@ async fn payloads_after_a_repeat(
         Bridge::start(&config(TestConfig::between(line.url(), destination.url()))).await;
     let mut receiver = subscriber(destination.port()).await;
     let order = |number: u8| [RawPublish::new("t/order", format!("{{\"n\":{number}}}")).qos(2)];
+    let mut next = async || receiver.recv(TIMEOUT).await.unwrap().text().to_owned();
 
-    bridge.pause();
-    let before = line.bytes()[1];
+    line.stall_clients();
     fixture::publish(source.port(), order(1)).await;
-    // The answers to the last requests of the bridge are shorter.
-    eventually("the message is sent", || line.bytes()[1] >= before + 20).await;
-    line.stall();
-    bridge.resume();
-    let mut payloads = vec![receiver.recv(TIMEOUT).await.unwrap().text().to_owned()];
+    let mut payloads = vec![next().await];
     bridge.kill().await;
     line.cut(CutMode::Reset);
     line.resume();
@@ -116,7 +112,7 @@ async fn payloads_after_a_repeat(
     bridge.start_again().await;
     fixture::publish(source.port(), order(2)).await;
     while !payloads.iter().any(|it| it.contains('2')) {
-        payloads.push(receiver.recv(TIMEOUT).await.unwrap().text().to_owned());
+        payloads.push(next().await);
     }
     let repeats = bridge.metric("bridge_source_redelivered_total", &[]).await;
     assert_eq!(repeats, Some(1), "the source has repeated the message");

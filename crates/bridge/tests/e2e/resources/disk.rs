@@ -310,6 +310,12 @@ async fn the_trail_gives_way_on_a_volume_that_another_program_has_filled() {
     stdout_of(&two.env.installation, "trail verify DATA").await;
 }
 
+async fn syncs(bridge: &BridgeProcess) -> u64 {
+    let metrics = bridge.metrics().await;
+    let count = metrics.whole("bridge_journal_sync_duration_seconds_count", &[]);
+    count.unwrap()
+}
+
 /// Publishes 100 messages/s in an outage. Returns the syncs for the last 300 of them.
 async fn syncs_in_an_outage(variant: Variant) -> u64 {
     const SENT: u64 = 900;
@@ -318,12 +324,6 @@ async fn syncs_in_an_outage(variant: Variant) -> u64 {
     let (mut client, mut before) = (client.unwrap(), 0);
     let mut ticks = tokio::time::interval(Duration::from_millis(10));
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    let syncs = async |bridge: &BridgeProcess| {
-        let metrics = bridge.metrics().await;
-        metrics
-            .whole("bridge_journal_sync_duration_seconds_count", &[])
-            .unwrap()
-    };
     for number in 0..SENT {
         ticks.tick().await;
         client.publish(numbered("far", number, 100)).await.unwrap();
@@ -356,6 +356,50 @@ async fn an_outage_syncs_as_rarely_as_the_window_of_the_source_allows() {
     assert!(large <= 30 && stock <= 100, "{large} and {stock} syncs");
     // With a window of 1, the source gets one message through for each sync, as fast as the disk is.
     assert!(single >= 30, "{single} syncs");
+}
+
+/// The syncs for 300 readings of three meters that arrive in 3 s, with these fields at the source session.
+async fn syncs_of_a_durable_step(session: &str) -> u64 {
+    let yaml = format!(
+        "sessions:
+  plant: {{ url: '{SOURCE}', client_id: bridge, {session} }}
+  cloud: {{ url: '{DESTINATION}', client_id: bridge }}
+routes:
+  all:
+    from: {{ session: plant, topics: ['t/#'] }}
+    steps: [time: $received, aggregate: {{ every: 1d, value: ., kind: counter }}]
+    bindings: {{ out: {{ session: cloud }} }}
+"
+    );
+    let (source, cloud) = tokio::join!(Mosquitto::builder().stock().start(), Mosquitto::start());
+    let env = BridgeBuilder::from_yaml(&yaml).between(source, cloud).await;
+    let client = RawClient::connect(env.source.port(), "publisher").await;
+    let (mut client, mut before) = (client.unwrap(), 0);
+    let mut ticks = tokio::time::interval(Duration::from_millis(10));
+    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    for number in 0..900 {
+        ticks.tick().await;
+        let reading = RawPublish::new(format!("t/{}", number % 3), number.to_string());
+        client.publish(reading).await.unwrap();
+        if number == 600 {
+            before = syncs(&env.bridge).await;
+        }
+    }
+    syncs(&env.bridge).await - before
+}
+
+#[tokio::test]
+#[ignore = "long suite: it measures a rate"]
+async fn the_state_of_a_step_is_synced_as_rarely_as_max_sync_delay_allows() {
+    let (usual, short, none) = tokio::join!(
+        syncs_of_a_durable_step(""),
+        syncs_of_a_durable_step("max_sync_delay: 100ms"),
+        syncs_of_a_durable_step("max_sync_delay: 0s"),
+    );
+    assert!(
+        usual <= 20 && (20..=100).contains(&short) && none > 100,
+        "{usual}, {short} and {none} syncs"
+    );
 }
 
 #[tokio::test]

@@ -209,6 +209,7 @@ async fn i21_a_result_on_which_a_step_fails_is_the_dead_letter_and_its_redrive_c
         reading(0, 10),
         reading(30, 20),
         reading(180, 7),
+        reading(181, 7),
         reading(59, 1),
     ])
     .await;
@@ -251,7 +252,7 @@ async fn i21_a_result_on_which_a_step_fails_is_the_dead_letter_and_its_redrive_c
     env.publish([reading(240, 0)]).await;
     assert_eq!(
         next(&mut receiver).await,
-        json!({ "n": 1, "mean": 7 }),
+        json!({ "n": 2, "mean": 7 }),
         "the window has outlasted the edit"
     );
 }

@@ -97,7 +97,7 @@ routes:
         upsert: { key: [meter, start], newest: computed }
       increases:
         session: database
-        steps: [aggregate: { every: 1m, value: .value, kind: counter, idle: 2s }]
+        steps: [aggregate: { every: 1m, value: .count, kind: counter, idle: 2s }]
         table: increases
         columns: { meter: "{topic[1]}", start: "{time}", increase: "{.increase}", computed: "{received}" }
         upsert: { key: [meter, start], newest: computed }
@@ -116,8 +116,8 @@ const COMPARISONS: [[&str; 2]; 3] = [
         "SELECT meter, start, min, max, sum, count, last FROM sums",
     ],
     [
-        "SELECT meter, date_trunc('minute', time - interval '1 ms'), sum(CASE WHEN value < before * 0.9 THEN value ELSE value - before END) \
-            FROM (SELECT *, lag(value, 1, value) OVER (PARTITION BY meter ORDER BY time) AS before FROM published) steps GROUP BY 1, 2",
+        "SELECT meter, date_trunc('minute', time - interval '1 ms'), sum(count - before) \
+            FROM (SELECT *, lag(count, 1, count) OVER (PARTITION BY meter ORDER BY time) AS before FROM published) steps GROUP BY 1, 2",
         "SELECT meter, start, increase FROM increases",
     ],
     [
@@ -152,7 +152,7 @@ impl Plant {
          CREATE TABLE increases (meter int, start timestamptz, increase numeric, computed timestamptz, PRIMARY KEY (meter, start)); \
          CREATE TABLE alarms (id uuid PRIMARY KEY, meter int, time timestamptz, state text); \
          CREATE TABLE published AS SELECT meter, to_timestamp({first} + 15 * round) AS time, \
-            (meter * 7919 + round * round * 13337) % 100000 / 1000.0 AS value \
+            (meter * 7919 + round * round * 13337) % 100000 / 1000.0 AS value, meter + round * round AS count \
             FROM generate_series(0, {meters} - 1) meter, generate_series(0, {ROUNDS} - 1) round"
         );
         let plant = Mosquitto::builder()
@@ -191,7 +191,8 @@ impl Plant {
                 (meter * 7919 + round * round * 13337) % 100_000,
             );
             let payload = format!(
-                r#"{{"meter":{meter},"time":{time},"value":{}.{:03}}}"#,
+                r#"{{"meter":{meter},"time":{time},"count":{},"value":{}.{:03}}}"#,
+                meter + round * round,
                 value / 1_000,
                 value % 1_000
             );
@@ -324,7 +325,7 @@ async fn i38_a_full_queue_wrong_clocks_a_reload_failovers_and_a_retirement_chang
     let without_clock = |meter| {
         (
             format!("t/{meter}"),
-            format!(r#"{{"meter":{meter},"time":5,"value":99}}"#),
+            format!(r#"{{"meter":{meter},"time":5,"count":0,"value":99}}"#),
         )
     };
     let without_clocks: Vec<_> = (0..plant.meters).step_by(101).map(without_clock).collect();

@@ -1,16 +1,16 @@
 //! The arithmetic of one number in one window. The result does not depend on the order of the readings.
 
-use std::fmt::Write as _;
 use std::time::Duration;
 
 use bigdecimal::num_bigint::BigInt;
-use bigdecimal::{BigDecimal, Signed as _, ToPrimitive as _, Zero as _};
+use bigdecimal::{BigDecimal, ToPrimitive as _, Zero as _};
 use bridge_core::EventTime;
 use bridge_core::codec::{ByteReader, DecodeError, put_long, put_short, put_varint};
 
+use super::counter::{Counter, Increase};
 use super::{AddError, ReadingKind};
 
-/// A late reading of a counter or a level has to find its neighbours among this many readings.
+/// A late reading of a level has to find its neighbours among this many readings.
 const MAX_RECENT: u64 = 1_000;
 
 /// One value with its time.
@@ -30,7 +30,7 @@ pub(super) enum Ties {
 
 impl Ties {
     /// Whether the `new` reading comes behind a `known` one.
-    fn is_behind(self, new: &Point, known: &Point) -> bool {
+    pub(super) fn is_behind(self, new: &Point, known: &Point) -> bool {
         match self {
             Self::ByArrival => new.time >= known.time,
             Self::ByValue => (new.time, &new.value) >= (known.time, &known.value),
@@ -46,56 +46,30 @@ pub(super) struct FieldSums {
     pub(super) max: BigDecimal,
     /// The reading with the latest time.
     pub(super) last: Point,
-    /// Only for a counter or a level.
+    /// Only for a level.
     pub(super) progress: Option<Progress>,
 }
 
-/// How a counter or a level has changed from each reading to the next.
+/// How a level has changed from each reading to the next. Version 0.2.0 also had this for a counter.
 #[derive(Debug)]
 pub(super) struct Progress {
     first: Point,
-    /// The sum of all changes from `first` to the last reading.
-    changes: Change,
+    /// Each value times the nanoseconds for which it held, from `first` to the last reading. For a counter, its
+    /// increase.
+    area: BigDecimal,
+    /// Only for a counter.
+    resets: i64,
     /// The readings between which a late one may still come, encoded in the order of their times.
     recent: Vec<u8>,
     recent_count: u64,
 }
 
-/// For a counter, its increase and its resets. For a level, its value times nanoseconds.
-#[derive(Debug, Default)]
-struct Change {
-    amount: BigDecimal,
-    resets: i64,
+/// The value of `from`, times the nanoseconds until `to`.
+fn area(from: &Point, to: &Point) -> BigDecimal {
+    &from.value * nanos(to.time.since(from.time))
 }
 
-impl Change {
-    /// The change from a reading to the next one.
-    fn of(kind: ReadingKind, from: &Point, to: &Point) -> Self {
-        let (amount, resets) = match kind {
-            // A small fall comes from a clock that was set back. As a reset, it would add the whole count.
-            // Home Assistant has the same limit of 10 % for its sensors of the class `total_increasing`.
-            // A negative value is no reset: the counter of a net meter can fall below 0.
-            ReadingKind::Counter if !to.value.is_negative() && &to.value * 10 < &from.value * 9 => {
-                (to.value.clone(), 1)
-            }
-            ReadingKind::Counter => (&to.value - &from.value, 0),
-            _ => (&from.value * nanos(to.time.since(from.time)), 0),
-        };
-        Self { amount, resets }
-    }
-
-    fn add(&mut self, other: Self) {
-        self.amount += other.amount;
-        self.resets += other.resets;
-    }
-
-    fn subtract(&mut self, other: Self) {
-        self.amount -= other.amount;
-        self.resets -= other.resets;
-    }
-}
-
-fn nanos(time: Duration) -> BigDecimal {
+pub(super) fn nanos(time: Duration) -> BigDecimal {
     time.as_nanos().into()
 }
 
@@ -106,9 +80,10 @@ impl FieldSums {
             sum: point.value.clone(),
             min: point.value.clone(),
             max: point.value.clone(),
-            progress: (kind != ReadingKind::Sample).then(|| Progress {
+            progress: (kind == ReadingKind::Level).then(|| Progress {
                 first: point.clone(),
-                changes: Change::default(),
+                area: BigDecimal::default(),
+                resets: 0,
                 recent: point.encoded(),
                 recent_count: 1,
             }),
@@ -119,12 +94,11 @@ impl FieldSums {
     /// Adds a reading. No later one will be older than `watermark`. Returns whether it is the last one now.
     pub(super) fn add(
         &mut self,
-        kind: ReadingKind,
         (point, ties): (Point, Ties),
         watermark: EventTime,
     ) -> Result<bool, AddError> {
         if let Some(progress) = &mut self.progress {
-            progress.insert(kind, (&point, ties), (&self.last, self.count))?;
+            progress.insert((&point, ties), (&self.last, self.count))?;
             progress.forget_before(watermark)?;
         }
         self.count += 1;
@@ -141,46 +115,44 @@ impl FieldSums {
         Ok(is_last)
     }
 
-    /// Its fields as JSON without braces. `before` is the last reading before the window.
+    /// Its fields as JSON without braces. `before` is the last reading of a level before the window.
     pub(super) fn json(
         &self,
-        kind: ReadingKind,
         (start, end): (EventTime, EventTime),
         before: Option<&Point>,
     ) -> String {
-        let (mut min, mut max, mut more) = (&self.min, &self.max, String::new());
+        let (mut min, mut max) = (&self.min, &self.max);
         let mut mean = quotient(&self.sum, &self.count.into());
-        if let Some(Progress { first, changes, .. }) = &self.progress {
-            let mut all = Change {
-                amount: changes.amount.clone(),
-                resets: changes.resets,
-            };
-            if kind == ReadingKind::Counter {
-                let from = before.unwrap_or(first);
-                all.add(Change::of(kind, from, first));
-                let seconds = nanos(self.last.time.since(from.time)) / 1_000_000_000;
-                let (increase, rate) = (plain(&all.amount), quotient(&all.amount, &seconds));
-                // Writing into a String cannot fail.
-                let _ = write!(
-                    more,
-                    r#","increase":{increase},"rate":{rate},"resets":{}"#,
-                    all.resets
-                );
-            } else {
-                let before = before.filter(|_| first.time > start);
-                if let Some(Point { value, .. }) = before {
-                    all.amount += value * nanos(first.time.since(start));
-                    (min, max) = (min.min(value), max.max(value));
-                }
-                all.amount += &self.last.value * nanos(end.since(self.last.time));
-                mean = quotient(
-                    &all.amount,
-                    &nanos(end.since(before.map_or(first.time, |_| start))),
-                );
+        if let Some(Progress { first, area, .. }) = &self.progress {
+            let mut area = area + &self.last.value * nanos(end.since(self.last.time));
+            let before = before.filter(|_| first.time > start);
+            if let Some(Point { value, .. }) = before {
+                area += value * nanos(first.time.since(start));
+                (min, max) = (min.min(value), max.max(value));
             }
+            mean = quotient(
+                &area,
+                &nanos(end.since(before.map_or(first.time, |_| start))),
+            );
         }
         let [min, max, sum, last] = [min, max, &self.sum, &self.last.value].map(plain);
-        format!(r#""mean":{mean},"min":{min},"max":{max},"sum":{sum},"last":{last}{more}"#)
+        format!(r#""mean":{mean},"min":{min},"max":{max},"sum":{sum},"last":{last}"#)
+    }
+
+    /// Moves the readings that version 0.2.0 has kept of a counter to `counter`.
+    pub(super) fn move_progress(&mut self, counter: &mut Counter) {
+        let Some(progress) = self.progress.take() else {
+            return;
+        };
+        counter.append(progress.first, None);
+        let summary = Increase {
+            amount: progress.area,
+            resets: progress.resets,
+            outliers: 0,
+        };
+        if self.count > 1 {
+            counter.append(self.last.clone(), Some(summary));
+        }
     }
 
     pub(super) fn encode(&self, out: &mut Vec<u8>) {
@@ -191,8 +163,8 @@ impl FieldSums {
         self.last.encode(out);
         if let Some(progress) = &self.progress {
             progress.first.encode(out);
-            put_decimal(out, &progress.changes.amount);
-            put_varint(out, progress.changes.resets.cast_unsigned());
+            put_decimal(out, &progress.area);
+            put_varint(out, progress.resets.cast_unsigned());
             put_varint(out, progress.recent_count);
             put_long(out, &progress.recent);
         }
@@ -200,15 +172,13 @@ impl FieldSums {
 
     pub(super) fn decode(
         from: &mut ByteReader<'_>,
-        kind: ReadingKind,
+        has_progress: bool,
     ) -> Result<Self, DecodeError> {
         let progress = |from: &mut ByteReader<'_>| {
             Ok(Progress {
                 first: Point::decode(from)?,
-                changes: Change {
-                    amount: decimal(from)?,
-                    resets: from.varint()?.cast_signed(),
-                },
+                area: decimal(from)?,
+                resets: from.varint()?.cast_signed(),
                 recent_count: from.varint()?,
                 recent: from.long()?.to_vec(),
             })
@@ -219,26 +189,23 @@ impl FieldSums {
             min: decimal(from)?,
             max: decimal(from)?,
             last: Point::decode(from)?,
-            progress: (kind != ReadingKind::Sample)
-                .then(|| progress(from))
-                .transpose()?,
+            progress: has_progress.then(|| progress(from)).transpose()?,
         })
     }
 }
 
 impl Progress {
-    /// Replaces the change between the neighbours of `point` with the two changes to it and from it.
+    /// Replaces the area between the neighbours of `point` with the two areas before and behind it.
     fn insert(
         &mut self,
-        kind: ReadingKind,
         (point, ties): (&Point, Ties),
         (last, count): (&Point, u64),
     ) -> Result<(), AddError> {
         let place = if ties.is_behind(point, last) {
-            self.changes.add(Change::of(kind, last, point));
+            self.area += area(last, point);
             self.recent.len()
         } else if !ties.is_behind(point, &self.first) {
-            self.changes.add(Change::of(kind, point, &self.first));
+            self.area += area(point, &self.first);
             self.first = point.clone();
             // `recent` must have no gaps. If older readings were already removed from it, this one
             // cannot be put at its start.
@@ -256,9 +223,9 @@ impl Progress {
                 }
             };
             let before = before.ok_or(AddError::Late)?;
-            self.changes.subtract(Change::of(kind, &before, &after));
-            self.changes.add(Change::of(kind, &before, point));
-            self.changes.add(Change::of(kind, point, &after));
+            self.area -= area(&before, &after);
+            self.area += area(&before, point);
+            self.area += area(point, &after);
             place
         };
         self.recent.splice(place..place, point.encoded());
@@ -304,13 +271,13 @@ impl Point {
 
 /// The number of digits behind the point, and then all digits as an integer. Both are far below their limits,
 /// because the step limits the numbers that it takes.
-fn put_decimal(out: &mut Vec<u8>, number: &BigDecimal) {
+pub(super) fn put_decimal(out: &mut Vec<u8>, number: &BigDecimal) {
     let (digits, scale) = number.as_bigint_and_scale();
     out.extend(i8::try_from(scale).unwrap_or_default().to_le_bytes());
     put_short(out, &digits.to_signed_bytes_le());
 }
 
-fn decimal(from: &mut ByteReader<'_>) -> Result<BigDecimal, DecodeError> {
+pub(super) fn decimal(from: &mut ByteReader<'_>) -> Result<BigDecimal, DecodeError> {
     let scale = i8::from_le_bytes(from.array()?).into();
     Ok(BigDecimal::new(
         BigInt::from_signed_bytes_le(from.short()?),
@@ -319,12 +286,12 @@ fn decimal(from: &mut ByteReader<'_>) -> Result<BigDecimal, DecodeError> {
 }
 
 /// The number as JSON. A whole number has no fraction.
-fn plain(number: &BigDecimal) -> String {
+pub(super) fn plain(number: &BigDecimal) -> String {
     number.normalized().to_plain_string()
 }
 
 /// The nearest float as JSON; `null` if the divisor is 0.
-fn quotient(dividend: &BigDecimal, divisor: &BigDecimal) -> String {
+pub(super) fn quotient(dividend: &BigDecimal, divisor: &BigDecimal) -> String {
     let quotient = (!divisor.is_zero()).then(|| (dividend / divisor).to_f64());
     quotient
         .flatten()

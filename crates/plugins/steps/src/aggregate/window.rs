@@ -1,7 +1,8 @@
 //! One window of one key. It names its own times and fields, so it stays valid when the settings change.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
+use std::time::Duration;
 
 use bigdecimal::BigDecimal;
 use bridge_core::codec::{ByteReader, DecodeError, put_long, put_varint};
@@ -9,7 +10,8 @@ use bridge_core::{DurableState, EventTime, MessageId, Payload, Timestamp};
 use bytes::Bytes;
 use serde_json::Value;
 
-use super::field::{FieldSums, Point};
+use super::counter::{Counter, Increase};
+use super::field::{FieldSums, Point, nanos, plain, quotient};
 use super::{AddError, ReadingKind};
 
 /// The most fields of a window, and the most bytes of their names.
@@ -22,7 +24,19 @@ const KINDS: [ReadingKind; 3] = [
     ReadingKind::Level,
 ];
 
+/// The numbers of a counter in a window without any of its readings.
+const NO_READING: &str = r#""mean":null,"min":null,"max":null,"sum":null,"last":null"#;
+
 pub(super) type Fields = BTreeMap<String, FieldSums>;
+pub(super) type Shares = BTreeMap<String, Share>;
+
+/// The part of the increase of a counter that belongs to a window.
+#[derive(Debug)]
+pub(super) struct Share {
+    pub(super) increase: Increase,
+    /// How much of the window lies between readings of the counter.
+    pub(super) covered: Duration,
+}
 
 #[derive(Debug)]
 pub(super) struct TimeWindow {
@@ -40,6 +54,8 @@ pub(super) struct TimeWindow {
     pub(super) next_id: MessageId,
     /// Encoded, because most readings change only one of the windows of their key.
     fields: Bytes,
+    /// The encoded [`Shares`] of its counters.
+    shares: Bytes,
 }
 
 impl TimeWindow {
@@ -59,6 +75,7 @@ impl TimeWindow {
             sent: 0,
             next_id: result_id(key, start, 0, state),
             fields: Bytes::new(),
+            shares: Bytes::new(),
         }
     }
 
@@ -78,11 +95,15 @@ impl TimeWindow {
     }
 
     pub(super) fn fields(&self) -> Result<Fields, DecodeError> {
+        self.decode_fields(self.kind == ReadingKind::Level)
+    }
+
+    fn decode_fields(&self, has_progress: bool) -> Result<Fields, DecodeError> {
         let (mut from, mut fields) = (ByteReader::new(&self.fields), Fields::new());
         while !from.is_empty() {
             fields.insert(
                 from.text()?.to_owned(),
-                FieldSums::decode(&mut from, self.kind)?,
+                FieldSums::decode(&mut from, has_progress)?,
             );
         }
         Ok(fields)
@@ -103,12 +124,45 @@ impl TimeWindow {
         Ok(())
     }
 
-    /// `key` is JSON. `before` has the last reading of each field before the window. The time of the result is the
+    /// Moves the readings of its counters to `counters`. Version 0.2.0 has kept them in the windows.
+    pub(super) fn move_counters(
+        &mut self,
+        counters: &mut BTreeMap<String, Counter>,
+    ) -> Result<(), AddError> {
+        let mut fields = self.decode_fields(true)?;
+        for (name, sums) in &mut fields {
+            sums.move_progress(counters.entry(name.clone()).or_default());
+        }
+        self.set_fields(&fields)
+    }
+
+    pub(super) fn shares(&self) -> Result<Shares, DecodeError> {
+        let (mut from, mut shares) = (ByteReader::new(&self.shares), Shares::new());
+        while !from.is_empty() {
+            let (name, increase) = (from.text()?.to_owned(), Increase::decode(&mut from)?);
+            let covered = Duration::from_nanos(from.varint()?);
+            shares.insert(name, Share { increase, covered });
+        }
+        Ok(shares)
+    }
+
+    /// Returns whether they have changed.
+    pub(super) fn set_shares(&mut self, shares: &Shares) -> bool {
+        let mut out = Vec::with_capacity(self.shares.len() + 16);
+        for (name, Share { increase, covered }) in shares {
+            put_long(&mut out, name.as_bytes());
+            increase.encode(&mut out);
+            put_varint(&mut out, covered.as_nanos().try_into().unwrap_or(u64::MAX));
+        }
+        std::mem::replace(&mut self.shares, out.into()) != self.shares
+    }
+
+    /// `key` is JSON. `before` has the last reading of each level before the window. The time of the result is the
     /// start of the window.
     pub(super) fn result(
         &self,
         key: &[u8],
-        fields: &Fields,
+        (fields, shares): (&Fields, &Shares),
         before: &BTreeMap<String, Point>,
     ) -> Payload {
         let Self {
@@ -122,16 +176,25 @@ impl TimeWindow {
         let mut json = format!(
             r#"{{"key":{key},"start":"{start}","end":"{end}","revision":{revision},"count":{count}"#
         );
-        let numbers =
-            |name: &str, sums: &FieldSums| sums.json(self.kind, (*start, *end), before.get(name));
+        let numbers = |name: &str| {
+            let sums = fields
+                .get(name)
+                .map(|it| it.json((*start, *end), before.get(name)));
+            let increase = shares.get(name).map(Share::json);
+            sums.unwrap_or_else(|| NO_READING.to_owned()) + &increase.unwrap_or_default()
+        };
+        let mut all: BTreeSet<_> = fields
+            .keys()
+            .chain(shares.keys())
+            .map(String::as_str)
+            .collect();
         // Writing into a String cannot fail.
-        if let Some(sums) = fields.get("") {
-            let _ = write!(json, ",{}", numbers("", sums));
+        if all.remove("") {
+            let _ = write!(json, ",{}", numbers(""));
         }
-        let named = fields.iter().filter(|(name, _)| !name.is_empty());
-        let named = named.map(|(name, sums)| {
-            let (text, count) = (Value::from(name.as_str()), sums.count);
-            format!(r#"{text}:{{"count":{count},{}}}"#, numbers(name, sums))
+        let named = all.into_iter().map(|name| {
+            let (text, count) = (Value::from(name), fields.get(name).map_or(0, |it| it.count));
+            format!(r#"{text}:{{"count":{count},{}}}"#, numbers(name))
         });
         let named = named.collect::<Vec<_>>().join(",");
         if !named.is_empty() {
@@ -159,10 +222,15 @@ impl TimeWindow {
 
         out.extend(self.next_id.to_bytes());
         put_long(out, &self.fields);
+        put_long(out, &self.shares);
     }
 
-    /// `from` reads a part of `whole`.
-    pub(super) fn decode(from: &mut ByteReader<'_>, whole: &Bytes) -> Result<Self, DecodeError> {
+    /// `from` reads a part of `whole`. A window of version 0.2.0 has no shares.
+    pub(super) fn decode(
+        from: &mut ByteReader<'_>,
+        whole: &Bytes,
+        has_shares: bool,
+    ) -> Result<Self, DecodeError> {
         Ok(Self {
             start: EventTime::from_nanos(from.u64()?),
             end: EventTime::from_nanos(from.u64()?),
@@ -174,6 +242,7 @@ impl TimeWindow {
             sent: from.varint()?,
             next_id: MessageId::from_bytes(from.array()?),
             fields: whole.slice_ref(from.long()?),
+            shares: whole.slice_ref(if has_shares { from.long()? } else { &[] }),
         })
     }
 
@@ -223,8 +292,25 @@ impl TimeWindow {
             sent: 0,
             next_id,
             fields: Bytes::new(),
+            shares: Bytes::new(),
         };
         Ok((window, fields))
+    }
+}
+
+impl Share {
+    /// Its fields as JSON, each behind a comma.
+    fn json(&self) -> String {
+        let Increase {
+            amount,
+            resets,
+            outliers,
+        } = &self.increase;
+        let (increase, rate) = (
+            plain(amount),
+            quotient(amount, &(nanos(self.covered) / 1_000_000_000)),
+        );
+        format!(r#","increase":{increase},"rate":{rate},"resets":{resets},"outliers":{outliers}"#)
     }
 }
 

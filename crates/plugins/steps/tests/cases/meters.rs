@@ -36,7 +36,7 @@ fn i38_a_sum_has_exactly_the_digits_of_its_readings() {
 
 #[test]
 fn a_reading_beyond_the_lateness_follows_the_policy_and_spoils_no_window() {
-    let readings = [(600, "1"), (60, "2"), (590, "4"), (170, "8")];
+    let readings = [(600, "1"), (60, "2"), (59, "0"), (590, "4"), (170, "8")];
     for (late, result) in [("dead_letter", &["step_failed"][..]), ("drop", &[])] {
         let steps =
             format!("aggregate: {{ every: 1m, value: '.[1]', late: {late} }}, transform: .sum");
@@ -136,7 +136,11 @@ fn i38_a_window_that_a_late_reading_opens_is_sent_before_the_correction_of_the_n
         (30, "113"),
         (150, "104"),
     ];
-    of_readings(steps, &readings, &["1", "10", "3", "7", "2"]);
+    of_readings(
+        steps,
+        &readings,
+        &["3.5", "5", "3.5", "2.5", "5", "4.5", "1"],
+    );
 }
 
 #[test]
@@ -250,9 +254,9 @@ fn i38_the_increase_of_a_counter_spans_windows_and_resets() {
         &readings,
         &[&first[..], &["'[4.5, 0.005, 1]'"]].concat(),
     );
-    // Without the reading before it, the reset hides a part of the increase.
+    // Without the reading before it, the reset looks like an outlier.
     readings[4..].rotate_left(1);
-    let results = ["'[3.5, 0.0038888888888888888, 1]'", "'[4.5, 0.005, 1]'"];
+    let results = ["'[0.5, 0.0005555555555555556, 0]'", "'[4.5, 0.005, 1]'"];
     of_readings(steps, &readings, &[&first[..], &results].concat());
 }
 
@@ -260,9 +264,108 @@ fn i38_the_increase_of_a_counter_spans_windows_and_resets() {
 fn i38_a_late_reading_of_a_counter_corrects_the_next_window_too() {
     of_readings(
         "aggregate: { every: 1m, value: '.[1]', kind: counter }, transform: .increase",
-        &[(110, "10"), (0, "20"), (70, "14")],
-        &["0", "10", "4", "6"],
+        &[(100, "10"), (0, "20"), (60, "12")],
+        &["4", "6", "2", "8"],
     );
+}
+
+const INCREASE: &str =
+    "value: '.[1]', kind: counter }, transform: '[.increase, .resets, .outliers]'";
+
+#[test]
+fn i42_one_false_count_is_left_out() {
+    for false_count in ["0", "99999", "-1", "8999"] {
+        let readings = [
+            (50, "9000"),
+            (40, "9001"),
+            (30, false_count),
+            (20, "9003"),
+            (10, "9004"),
+        ];
+        of_readings(
+            &format!("aggregate: {{ every: 1h, {INCREASE}"),
+            &readings,
+            &["'[4, 0, 1]'"],
+        );
+    }
+}
+
+#[test]
+fn i42_a_reset_counts_when_the_next_reading_confirms_it() {
+    let steps = format!("aggregate: {{ every: 1h, {INCREASE}");
+    let readings = [(50, "9000"), (40, "9001"), (30, "2"), (30, "2"), (20, "3")];
+    of_readings(&steps, &readings[..4], &["'[1, 0, 0]'"]);
+    of_readings(&steps, &readings, &["'[4, 1, 0]'"]);
+}
+
+#[test]
+fn i42_a_false_count_that_has_closed_a_window_is_taken_back() {
+    let readings = [(90, "10"), (50, "4010"), (30, "16")];
+    let results = ["'[3000, 0, 0]'", "'[3, 0, 0]'", "'[3, 0, 1]'"];
+    of_readings(
+        &format!("aggregate: {{ every: 1m, {INCREASE}"),
+        &readings,
+        &results,
+    );
+}
+
+#[test]
+fn i42_one_time_that_is_ahead_makes_no_window_final() {
+    let readings = [(7_190, "1"), (600, "2"), (7_180, "4"), (7_100, "8")];
+    let steps = "aggregate: { every: 1m, value: '.[1]' }, transform: .sum";
+    of_readings(steps, &readings, &["1", "5", "8", "2"]);
+}
+
+#[test]
+fn a_meter_that_reports_a_second_late_is_billed_in_the_right_quarter() {
+    let readings = [(2_699, "0"), (1_799, "900"), (899, "900")];
+    let results = ["'[899, 0, 0]'", "'[1, 0, 0]'", "'[0, 0, 0]'"];
+    of_readings(
+        &format!("aggregate: {{ every: 15m, {INCREASE}"),
+        &readings,
+        &results,
+    );
+}
+
+#[test]
+fn the_increase_of_a_gap_is_divided_between_its_windows_and_adds_up() {
+    let steps = "aggregate: { every: 1m, value: '.[1]', kind: counter, lateness: 1s }, transform: '[.count, .increase]'";
+    // The windows that are older than `lateness` wait until the next reading confirms the time.
+    let readings = [(300, "0"), (120, "1"), (60, "1")];
+    let results = [
+        "'[1, 0]'",
+        "'[1, 0.334]'",
+        "'[0, 0.333]'",
+        "'[0, 0.333]'",
+        "'[1, 0]'",
+    ];
+    of_readings(steps, &readings, &results);
+    // Without a next reading, they wait for `idle`.
+    of_readings(steps, &readings[..2], &results[..4]);
+}
+
+#[test]
+fn i38_an_alarm_can_drop_readings_that_are_published_again() {
+    let readings = [(9, "90"), (8, "70"), (9, "90"), (8, "70")];
+    for (duplicates, states) in [
+        ("drop", &["raised", "cleared"][..]),
+        ("count", &["raised", "cleared", "raised", "cleared"]),
+    ] {
+        let steps =
+            format!("alarm: {{ raise: '.[1] > 80', duplicates: {duplicates} }}, transform: .state");
+        of_readings(&steps, &readings, states);
+    }
+}
+
+#[test]
+fn check_says_what_a_power_cut_costs_with_a_broker_on_the_same_machine() {
+    let output = |more| {
+        let steps = format!("steps: [time: $received, aggregate: {{ every: 1m, value: . {more}}}]");
+        check(&steps, "session: cloud", &test(&["payload: 1"], &["{}"]))
+    };
+    assert!(output("").contains("note: plant: the broker runs on this machine"));
+    assert!(output("").contains("`duplicates: drop`"));
+    assert!(!output(", duplicates: drop").contains("`duplicates: drop`"));
 }
 
 #[test]

@@ -6,5 +6,6 @@ mod chain;
 mod expressions;
 mod hostile;
 mod jq;
+mod meters;
 mod state;
 mod tables;

@@ -17,8 +17,8 @@ use std::time::Duration;
 
 use super::estimate::WindowEstimate;
 
-/// No message waits longer for its sync.
-const MAX_DELAY: Duration = Duration::from_secs(1);
+/// Nothing is delayed for this long after a sign of a backlog.
+const BACKLOG_PAUSE: Duration = Duration::from_secs(1);
 /// A group that may have filled the window waits this long for its next message.
 const MAX_TRIAL: Duration = Duration::from_millis(100);
 /// After a longer pause the traffic is not steady, and few syncs can be saved.
@@ -107,7 +107,7 @@ impl SyncPacer {
                 let took = now.saturating_sub(group.began);
                 let was_held_up = group.places > 1 && now > group.grew + took / 4 * 3;
                 if took < RUSH_GAP * group.places || was_held_up {
-                    self.no_delay_before = now + MAX_DELAY;
+                    self.no_delay_before = now + BACKLOG_PAUSE;
                 }
             } else if !is_urgent() {
                 (group.places, group.bytes) = (group.places + places, group.bytes + bytes);
@@ -132,10 +132,16 @@ impl SyncPacer {
         let max_places = u32::try_from((largest / 2).min(2 * window.messages() + 1));
         // A group of one message saves nothing.
         let max_places = max_places.ok().filter(|it| *it > 1).unwrap_or(0);
-        if places > max_places || 2 * bytes > max_bytes || is_urgent() {
+        if places > max_places
+            || 2 * bytes > max_bytes
+            || window.source.max_sync_delay.is_zero()
+            || is_urgent()
+        {
             return ended;
         }
-        let delay = gap.saturating_mul(2 * max_places + 2).min(MAX_DELAY);
+        let delay = gap
+            .saturating_mul(2 * max_places + 2)
+            .min(window.source.max_sync_delay);
         let mut group = SyncGroup {
             began: now,
             delay,
@@ -172,7 +178,7 @@ impl SyncPacer {
             self.silence = Some(SourceSilence {
                 places: group.places,
                 limits_until: now + if is_again { LONG_BACKOFF } else { PERIOD },
-                gap: self.gap.unwrap_or(MAX_DELAY),
+                gap: self.gap.unwrap_or(MAX_PAUSE),
             });
         }
     }

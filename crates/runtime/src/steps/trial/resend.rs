@@ -38,8 +38,8 @@ pub struct ResendTrial {
 
 #[derive(Debug, Default)]
 struct SelectedWindow {
-    /// If false, the window is selected only because its result depends on a reading of the
-    /// previous window.
+    /// If false, the window is selected only because its result depends on a reading of another
+    /// window.
     has_selected_reading: bool,
     was_sent: bool,
     is_incomplete: bool,
@@ -158,7 +158,7 @@ impl ResendTrial {
             return Some((stored, StepArrivalKind::First, is_cause_selected));
         };
         let is_touched = self.is_touched(&basis, stored.received);
-        let follows_selected = basis.previous.iter().any(|id| {
+        let follows_selected = basis.neighbours.iter().any(|id| {
             self.selected.contains(id)
                 || self
                     .windows

@@ -143,6 +143,9 @@ condition_types! {
     /// The step `time` has recently read times that cannot be right.
     WrongClock "wrong_clock", Warning, "BridgeWrongClock",
         "set the clocks of these devices, or correct `zone`, `unit` or `max_age` of the step `time`; if all devices are named, check the clock of the bridge";
+    /// A counter has recently had an outlier or a reset (I42).
+    CounterJumped "counter_jumped", Warning, "BridgeWrongClock",
+        "check these meters; the results of their windows count such readings in `outliers` and `resets`, and the increase needs no repair";
     /// Messages were recently lost before the bridge could take them (I29).
     SourceLoss "source_loss", Warning, "BridgeMessagesLostAtSource",
         "only their publishers can send them again; the runbook says how to prevent this";

@@ -127,7 +127,7 @@ fn wrong_windows(
     results: &[Value],
     transfers: impl Fn(u64) -> usize,
 ) -> Vec<String> {
-    let field = if job == MeterJob::Increase { "c" } else { "v" };
+    let field = if job == MeterJob::Increase { "w" } else { "v" };
     let all: Vec<_> = (published.iter().filter_map(|it| it.reading(field))).collect();
     let (mut expected, fields): (_, &[&str]) = match job {
         MeterJob::Increase => (readings::increases(&all, WINDOW_MILLIS), &["increase"]),
@@ -216,6 +216,9 @@ fn wrong_names(plan: &Plan, results: &[Value], is_complete: bool) -> Vec<String>
     let mut problems: Vec<_> = wrong
         .map(|it| format!("{it} should be named {:?}", right(it)))
         .collect();
+    // A result with QoS 0 is dropped as `unconfirmed` if the connection to its destination ends.
+    let has_qos0 = (plan.messages.iter()).any(|it| it.1.topic.starts_with(NODE) && it.1.qos == 0);
+    let is_complete = is_complete && (!has_qos0 || plan.faults.is_empty());
     // A plan that was made smaller has gaps in `seq`.
     let is_whole = plan
         .messages

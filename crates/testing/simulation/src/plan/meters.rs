@@ -1,7 +1,8 @@
 //! Worlds with meters, whose readings go through `aggregate`, `alarm` and `decode: sparkplug`.
 //!
 //! The payload of a reading is its number, a space, and JSON: `t` is its time, `v` a value and `c` a counter.
-//! The judge takes the right time from `u`, which is `null` if the clock of the device is wrong.
+//! The judge takes the right time from `u`, which is `null` if the clock of the device is wrong. It takes the
+//! true count from `w`, which is `null` if the counter shows a false one.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +15,7 @@ use bridge_steps::{
     DuplicatePolicy, Filter, LatePolicy, OwnTime, ReadingKind, TimeSettings, Transform,
     WrongClockPolicy,
 };
-use bridge_testkit::readings::{SparkplugNode, decimal};
+use bridge_testkit::readings::{SparkplugNode, decimal, true_count};
 use bridge_testkit::{RawPublish, SeededRng};
 use serde::{Deserialize, Serialize};
 
@@ -147,15 +148,25 @@ impl Draw {
         self.pick(&[both, Vec::new()])
     }
 
-    /// A meter with an odd number has late readings, equal ones, and some with a wrong clock.
+    /// A meter with an odd number has late readings, equal ones, and some with a wrong clock. The others show a false
+    /// count now and then, and may be reset once.
     fn meter(&mut self, meter: u64, span: u64) -> Vec<(u64, RawPublish)> {
         let is_orderly = meter.is_multiple_of(2);
         let kind = if is_orderly { ORDERLY_METERS } else { "t/odd" };
-        let (mut all, mut at, mut counter) = (Vec::new(), 0, 0);
+        let (mut all, mut at, mut at_reset) = (Vec::new(), 0, 0);
         while at < span {
             let longest = self.pick(&[1, 3, 3_000, 10_000]);
             at += self.between(1, longest);
-            counter = self.pick(&[0, 1, 1, 1, 1, 1, 1, 1]) * counter + self.between(0, 5_000);
+            let count = true_count(at.cast_signed());
+            // The readings around a false count and a reset are right.
+            let may_jump = is_orderly && all.len() % 5 == 4 && at + 30_000 < span;
+            let false_count = self.pick(&[Some(0), Some(99_999_999), None, None]);
+            let false_count = false_count.filter(|_| may_jump);
+            if may_jump && false_count.is_none() && at_reset == 0 && self.one_in(5) {
+                at_reset = count - 1;
+            }
+            let counter = decimal(false_count.unwrap_or(count - at_reset));
+            let truth = false_count.map_or(counter.as_str(), |_| "null");
             let (mut time, mut value) = (first_millis() + at, self.between(60_000, 85_000));
             let (mut right, mut published) = (time.to_string(), at);
             let oddity = if is_orderly { 0 } else { self.between(0, 19) };
@@ -167,10 +178,11 @@ impl Draw {
                 published += self.between(1, 60_000);
                 at -= longest.min(at);
             }
-            let [value, counter] = [value, counter].map(|it| decimal(it.cast_signed()));
+            let value = decimal(value.cast_signed());
             let number = meter * 10_000 + all.len() as u64;
-            let payload =
-                format!(r#"{number} {{"t":{time},"u":{right},"v":{value},"c":{counter}}}"#);
+            let payload = format!(
+                r#"{number} {{"t":{time},"u":{right},"v":{value},"c":{counter},"w":{truth}}}"#
+            );
             let publish = RawPublish::new(format!("{kind}{meter}"), payload);
             let copies = if oddity == 4 { 2 } else { 1 };
             all.extend(vec![
@@ -189,7 +201,8 @@ impl Draw {
             let hour = [1, 2, 2, 3][usize::try_from(index / 12).unwrap()];
             let time = format!("2026-10-25T0{hour}:{:02}:00", index % 12 * 5);
             let (number, right) = (900_000 + index, FIRST + index * 300_000);
-            let payload = format!(r#"{number} {{"t":"{time}","u":{right},"v":1,"c":{index}}}"#);
+            let payload =
+                format!(r#"{number} {{"t":"{time}","u":{right},"v":1,"c":{index},"w":{index}}}"#);
             (at, RawPublish::new(LOCAL_METER, payload))
         };
         (0..48).map(reading).collect()
@@ -279,6 +292,7 @@ impl MeterSetup {
                     delay: None,
                     silent_after: (!has_limit).then_some(SILENT_AFTER),
                     key: None,
+                    duplicates: DuplicatePolicy::Count,
                     id: None,
                 });
                 named("alarm", alarm.unwrap())

@@ -3,7 +3,7 @@
 //! The time and the value of a reading follow from the number of its message, in jq for the bridge, and in Rust for
 //! the judge.
 
-use bridge_testkit::readings::MeterReading;
+use bridge_testkit::readings::{MeterReading, true_count};
 use serde_json::{Value, json};
 
 /// The topics of all results begin with this, and the name of their binding.
@@ -11,6 +11,7 @@ pub(crate) const PREFIX: &str = "meters/";
 /// The messages of this many devices are readings. Those with an odd number have some that are late.
 pub(crate) const METERS: usize = 4;
 pub(crate) const WINDOW_MILLIS: i64 = 60_000;
+const COUNTERS_BEGIN: i64 = 1_699_999_000_000;
 const VALUE: &str = "((.n * 7919) % 100000) / 1000";
 const TIME: &str =
     "1700000040000 + .n * 100 - (if .n % 2 == 1 and .n % 13 == 0 then 75050 else 0 end)";
@@ -21,6 +22,15 @@ pub(crate) fn reading(number: usize) -> MeterReading {
     MeterReading {
         millis: 1_700_000_040_000 + n * 100 - late,
         thousandths: n * 7919 % 100_000,
+    }
+}
+
+/// The same reading of a counter.
+pub(crate) fn count_of(MeterReading { millis, .. }: MeterReading) -> MeterReading {
+    let thousandths = true_count(millis - COUNTERS_BEGIN);
+    MeterReading {
+        millis,
+        thousandths,
     }
 }
 
@@ -37,8 +47,11 @@ pub(crate) fn bindings() -> [(&'static str, Value); 4] {
         )
     };
     // While a route moves, the backlog of its old session comes late.
+    let count =
+        format!("{TIME} - {COUNTERS_BEGIN} | (1000000 + . + (. / 7000 | floor) * 5000) / 1000");
     let aggregate = |kind| {
-        let settings = json!({ "every": "1m", "value": VALUE, "kind": kind, "idle": "1s", "lateness": "100m" });
+        let value = if kind == "counter" { &count } else { VALUE };
+        let settings = json!({ "every": "1m", "value": value, "kind": kind, "idle": "1s", "lateness": "100m" });
         binding(kind, json!({ "aggregate": settings }))
     };
     let alarm = json!({ "raise": format!("{VALUE} > 90"), "clear": format!("{VALUE} < 10") });

@@ -271,7 +271,7 @@ async fn slow(views: &Views) {
     views.end(&env.bridge, Type::QueueGrowing).await;
 }
 
-/// A device with a wrong clock has more alarms than the memory takes.
+/// A device with a wrong clock has more alarms than the memory takes. A meter sends a false 0.
 async fn steps(views: &Views) {
     let steps = r#"steps: [time: '0', split: 'range(1000) + .', alarm: { raise: 'true', for: 1h, key: '"\(.) \($topic)"' }]"#;
     let env = Fixture::start(|config| {
@@ -292,6 +292,14 @@ async fn steps(views: &Views) {
             Type::StepMemoryFull,
             "have no memory for more state",
         )
+        .await;
+
+    let steps = "steps: [aggregate: { every: 1d, value: ., kind: counter }]";
+    let env = Fixture::start(|config| with_admin(config).route(steps)).await;
+    env.publish(["9001", "0", "9003"].map(|count| RawPublish::new("t/meter", count)))
+        .await;
+    views
+        .show(&env.bridge, Type::CounterJumped, "is left out: t/meter")
         .await;
 }
 

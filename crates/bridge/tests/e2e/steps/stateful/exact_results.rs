@@ -213,8 +213,8 @@ async fn i38_the_resend_of_a_late_reading_of_a_counter_corrects_the_next_window_
         reading(60, 35),
     ])
     .await;
-    for increase in [0, 75, 1] {
-        assert_eq!(next(&mut receiver).await, increase);
+    for increase in [0.0, 37.5, 37.5, 1.0] {
+        assert_eq!(next(&mut receiver).await.as_f64(), Some(increase));
     }
     env.until("the late reading", |it| it.dead_letters == 1)
         .await;
@@ -322,4 +322,31 @@ async fn status_lists_the_raised_alarms_and_the_devices_with_a_wrong_clock() {
         .skip_while(|it| !it.to_lowercase().contains("raised alarm"));
     assert_says(rows.nth(1).unwrap(), &["t/reset", "all", "condition"]);
     assert_eq!(rows.next(), Some(""));
+}
+
+#[tokio::test]
+async fn i42_a_false_count_is_left_out_although_the_bridge_is_killed_behind_it() {
+    let steps = "steps: [time: .t, aggregate: { every: 1m, value: .v, kind: counter }, \
+        transform: '[.increase, .resets, .outliers]']";
+    let mut env = Fixture::start(|config| config.route(steps)).await;
+    let mut receiver = env.subscriber().await;
+    env.publish([reading(10, 9_000), reading(20, 9_001), reading(30, 0)])
+        .await;
+    until_merged(&env, 3).await;
+    env.bridge.kill().await;
+    env.bridge.start_again().await;
+    env.publish([reading(40, 9_003), reading(60, 9_004)]).await;
+    assert_eq!(next(&mut receiver).await, json!([4, 0, 1]));
+    env.until_status("is left out: t/a").await;
+}
+
+#[tokio::test]
+async fn a_shorter_timer_applies_to_the_keys_that_are_already_stored() {
+    let env = Fixture::start(|config| config.route(AVERAGES)).await;
+    let mut receiver = env.subscriber().await;
+    env.publish([reading(0, 10)]).await;
+    until_merged(&env, 1).await;
+    env.replace("idle: 1h", "idle: 1s");
+    env.run("reload").await;
+    assert_eq!(next(&mut receiver).await, json!({ "n": 1, "mean": 10 }));
 }

@@ -9,7 +9,7 @@ use bridge_testkit::readings::{
 use serde_json::Value;
 
 use crate::chaos::history::RunHistory;
-use crate::chaos::meters::{METERS, PREFIX, WINDOW_MILLIS, reading};
+use crate::chaos::meters::{METERS, PREFIX, WINDOW_MILLIS, count_of, reading};
 use crate::chaos::plan::{ChaosPlan, FaultKind};
 use crate::chaos::profile::Node;
 
@@ -41,13 +41,12 @@ pub(super) fn wrong_results(plan: &ChaosPlan, history: &RunHistory) -> Vec<Strin
                 let mut expected = right(&taken, WINDOW_MILLIS);
                 let mut got = final_numbers(&results(binding), fields);
                 for maybe in &doubtful {
-                    // A counter or a level begins each window with the last reading before it.
-                    let next = taken
-                        .iter()
-                        .map(|it| it.millis)
-                        .filter(|it| *it > maybe.millis)
-                        .min();
-                    let changed = maybe.millis - WINDOW_MILLIS..=next.unwrap_or(maybe.millis);
+                    // The windows of a counter or a level depend on the readings around them.
+                    let times = || taken.iter().map(|it| it.millis);
+                    let previous = times().filter(|it| *it < maybe.millis).max();
+                    let next = times().filter(|it| *it > maybe.millis).min();
+                    let changed = previous.unwrap_or(maybe.millis) - WINDOW_MILLIS
+                        ..=next.unwrap_or(maybe.millis);
                     expected.retain(|start, _| !changed.contains(start));
                     got.retain(|start, _| !changed.contains(start));
                 }
@@ -55,7 +54,13 @@ pub(super) fn wrong_results(plan: &ChaosPlan, history: &RunHistory) -> Vec<Strin
                 problems.extend(different.map(|it| format!("{binding} of meter {meter}: {it}")));
             };
         compare("sample", sums, &["count", "sum", "min", "max"]);
-        compare("counter", increases, &["increase"]);
+        let of_counts = |readings: &[MeterReading], length| {
+            increases(
+                &readings.iter().copied().map(count_of).collect::<Vec<_>>(),
+                length,
+            )
+        };
+        compare("counter", of_counts, &["increase"]);
         compare("level", means_over_time, &["mean"]);
         let has_moved = history.faults.iter().any(|it| it.kind == FaultKind::Move);
         if meter % 2 == 0 && doubtful.is_empty() && !has_moved {

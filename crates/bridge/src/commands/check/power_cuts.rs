@@ -1,0 +1,59 @@
+//! What `check` says about a source that loses its power together with the bridge. These are no warnings, because
+//! a file cannot say whether the machine has a battery.
+
+use std::collections::BTreeSet;
+
+use bridge_runtime::RouteSpec;
+use bridge_service::Config;
+use bridge_transport_kit::Roles;
+
+/// The notes for the routes that read from a broker on this machine.
+pub(super) fn notes(config: &Config) -> Vec<String> {
+    let (mut sessions, mut routes) = (BTreeSet::new(), Vec::new());
+    for route in config
+        .routes
+        .iter()
+        .filter(|_| config.shared_queue().is_none())
+    {
+        let info = config
+            .sessions
+            .get(&route.source)
+            .map(|it| it.info(Roles::SOURCE));
+        if let Some(info) = info.filter(|it| it.is_local) {
+            sessions.extend(
+                info.max_sync_delay
+                    .is_none()
+                    .then_some(route.source.as_str()),
+            );
+            routes.extend(counts_duplicates(route).then_some(route.name.as_str()));
+        }
+    }
+    let notes = [
+        (
+            Vec::from_iter(sessions),
+            "the broker runs on this machine, so a power cut also costs the last second of messages that wait for \
+             a sync; `max_sync_delay: 100ms` makes that a tenth, but steady traffic can then write 15 GB a day, \
+             and not 1.5",
+        ),
+        (
+            routes,
+            "after a power cut, the broker on this machine may send readings again as new ones; \
+             `duplicates: drop` at `aggregate` or `alarm` counts them once",
+        ),
+    ];
+    let notes = notes.into_iter().filter(|(names, _)| !names.is_empty());
+    notes
+        .map(|(names, text)| format!("{}: {text}", names.join(", ")))
+        .collect()
+}
+
+/// Whether a step could recognise a repeated reading by its own time, but is not told to drop it.
+fn counts_duplicates(route: &RouteSpec) -> bool {
+    route.bindings.iter().any(|binding| {
+        let mut timed = route
+            .steps_of(binding)
+            .skip_while(|it| it.id.kind() != "time");
+        let first = timed.find(|it| ["aggregate", "alarm"].contains(&it.id.kind()));
+        first.is_some_and(|it| it.settings.get("duplicates").is_none_or(|it| it != "drop"))
+    })
+}
