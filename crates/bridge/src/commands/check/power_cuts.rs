@@ -31,7 +31,7 @@ pub(super) fn notes(config: &Config) -> Vec<String> {
     let notes = [
         (
             Vec::from_iter(sessions),
-            "the broker runs on this machine, so a power cut also costs the last second of messages that wait for \
+            "the broker runs on this machine, so a power cut can cost the last second of messages, which wait for \
              a sync; `max_sync_delay: 100ms` makes that a tenth, but steady traffic can then write 15 GB a day, \
              and not 1.5",
         ),

@@ -7,7 +7,6 @@ use bigdecimal::{BigDecimal, ToPrimitive as _, Zero as _};
 use bridge_core::EventTime;
 use bridge_core::codec::{ByteReader, DecodeError, put_long, put_short, put_varint};
 
-use super::counter::{Counter, Increase};
 use super::{AddError, ReadingKind};
 
 /// A late reading of a level has to find its neighbours among this many readings.
@@ -139,20 +138,10 @@ impl FieldSums {
         format!(r#""mean":{mean},"min":{min},"max":{max},"sum":{sum},"last":{last}"#)
     }
 
-    /// Moves the readings that version 0.2.0 has kept of a counter to `counter`.
-    pub(super) fn move_progress(&mut self, counter: &mut Counter) {
-        let Some(progress) = self.progress.take() else {
-            return;
-        };
-        counter.append(progress.first, None);
-        let summary = Increase {
-            amount: progress.area,
-            resets: progress.resets,
-            outliers: 0,
-        };
-        if self.count > 1 {
-            counter.append(self.last.clone(), Some(summary));
-        }
+    /// Takes what version 0.2.0 has kept of a counter: its first reading, its increase since then, and its resets.
+    pub(super) fn take_progress(&mut self) -> Option<(Point, BigDecimal, i64)> {
+        let progress = self.progress.take()?;
+        Some((progress.first, progress.area, progress.resets))
     }
 
     pub(super) fn encode(&self, out: &mut Vec<u8>) {

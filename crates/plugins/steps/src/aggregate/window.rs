@@ -131,7 +131,19 @@ impl TimeWindow {
     ) -> Result<(), AddError> {
         let mut fields = self.decode_fields(true)?;
         for (name, sums) in &mut fields {
-            sums.move_progress(counters.entry(name.clone()).or_default());
+            let Some((first, amount, resets)) = sums.take_progress() else {
+                continue;
+            };
+            let counter = counters.entry(name.clone()).or_default();
+            counter.append(first, None);
+            if sums.count > 1 {
+                let summary = Increase {
+                    amount,
+                    resets,
+                    outliers: 0,
+                };
+                counter.append(sums.last.clone(), Some(summary));
+            }
         }
         self.set_fields(&fields)
     }
