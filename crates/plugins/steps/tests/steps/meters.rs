@@ -113,8 +113,12 @@ fn delivered(readings: &[Reading], rng: &mut SeededRng) -> Vec<Reading> {
     all
 }
 
-/// The increase of each window, by its start.
-fn increases(readings: &[Reading], every: &str) -> BTreeMap<i64, i64> {
+/// The increase of each window, by its start. `sent` has the time and the count of each reading.
+fn increases(
+    mut state: MemoryState,
+    sent: impl Iterator<Item = (i64, i64)>,
+    every: &str,
+) -> BTreeMap<i64, i64> {
     let step = Aggregate::new(AggregateSettings {
         every: every.to_owned(),
         zone: None,
@@ -128,13 +132,9 @@ fn increases(readings: &[Reading], every: &str) -> BTreeMap<i64, i64> {
         forget_after: Duration::from_secs(86_400),
         id: None,
     });
-    let (step, mut state, topic) = (
-        step.unwrap(),
-        MemoryState::default(),
-        Topic::parse("m").unwrap(),
-    );
+    let (step, topic) = (step.unwrap(), Topic::parse("m").unwrap());
     let time = |millis: i64| Timestamp::from_millis(millis.cast_unsigned());
-    for Reading { sent, .. } in readings {
+    for sent in sent {
         let input = StepInput {
             topic: &topic,
             headers: &UserProperties::default(),
@@ -166,7 +166,8 @@ fn compare_with_the_truth(meters: u64, days: i64, rarity: u64) {
             [next.saturating_sub(1), next.min(good.len() - 1)].map(|it| good[it].used)
         };
         for (every, length) in [("15m", QUARTER), ("1d", DAY)] {
-            let windows = increases(&readings, every);
+            let sent = readings.iter().map(|it| it.sent);
+            let windows = increases(MemoryState::default(), sent, every);
             let total = good[good.len() - 1].used - good[0].used;
             assert_eq!(
                 windows.values().sum::<i64>(),
@@ -195,6 +196,23 @@ fn i42_spoiled_readings_change_no_total_and_no_window_by_more_than_their_neighbo
 #[ignore = "long suite: it computes three million readings"]
 fn i42_a_month_of_1_000_meters_has_the_true_totals() {
     compare_with_the_truth(1_000, 30, 1_000);
+}
+
+#[test]
+fn a_counter_goes_on_with_the_state_of_version_0_2_0() {
+    // The window until minute 15 is final, and has ended with 103. Then came 104, 110, a reset to 2, and 5.
+    let saved = "ffff3faa34a1738618640f000000000000000028287a237386180001670028287a2373861800505606f57386180104040001\
+        9b76e863a0700080000000000000004f00000000000000040002dd0000010200016e0098f12caf73861800010500d8b66a3f\
+        73861800016800010b01032100000000e08c536973861800016e00901b44857386180001020098f12caf738618000105";
+    let byte = |at| u8::from_str_radix(&saved[at..at + 2], 16).unwrap();
+    let saved = (0..saved.len()).step_by(2).map(byte).collect();
+    let mut state = MemoryState::default();
+    state.values.insert(b"\"m\"".to_vec(), saved);
+    let sent = [(BEGIN + 2 * QUARTER, 9_000), (BEGIN + 3 * QUARTER, 10_000)];
+    assert_eq!(
+        Vec::from_iter(increases(state, sent.into_iter(), "15m")),
+        [(BEGIN + QUARTER, 16_000), (BEGIN + 2 * QUARTER, 1_000)]
+    );
 }
 
 impl StepState for MemoryState {
