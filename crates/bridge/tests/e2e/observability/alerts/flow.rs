@@ -143,7 +143,7 @@ async fn lowered_qos(views: &Views) {
 
 /// A data folder has more records than the memory budget has room for.
 async fn too_many_retained_topics(views: &Views) {
-    let mut env = Fixture::start(with_admin).await;
+    let mut env = Fixture::start(|config| with_admin(config).route("direction: both")).await;
     env.bridge.stop().await;
     let (journal, _) =
         Journal::open(&env.installation.data_dir(), JournalOptions::default()).unwrap();
@@ -154,9 +154,8 @@ async fn too_many_retained_topics(views: &Views) {
     drop(journal);
     env.installation
         .edit(|yaml| format!("limits: {{ memory: 64 MiB }}\n{yaml}"));
-    env.replace("topics:", "no_local: true, topics:");
-    env.bridge.relaunch();
-    env.publish([RawPublish::new("v/a", "1").retained()]).await;
+    env.bridge.start_again().await;
+    env.publish([RawPublish::new("t/a", "1").retained()]).await;
     views
         .show(
             &env.bridge,
@@ -164,11 +163,11 @@ async fn too_many_retained_topics(views: &Views) {
             "has forgotten the older half",
         )
         .await;
-    let port = Some(env.bridge.monitor_port());
-    (views
-        .prometheus
-        .until("BridgeRetainedRecordsFull", port, true))
-    .await;
+    let (prometheus, port) = (&views.prometheus, env.bridge.monitor_port());
+    prometheus.watch(port);
+    prometheus
+        .until("BridgeRetainedRecordsFull", Some(port), true)
+        .await;
 }
 
 /// The broker has a backlog for a filter that the file has lost.
