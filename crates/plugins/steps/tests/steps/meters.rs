@@ -158,7 +158,20 @@ fn compare_with_the_truth(meters: u64, days: i64, rarity: u64) {
     for meter in 0..meters {
         let mut rng = SeededRng::new(meter);
         let readings = delivered(&readings_of_a_meter(&mut rng, days, rarity), &mut rng);
-        let mut good: Vec<_> = readings.iter().filter(|it| !it.is_spoiled).collect();
+        // In 10, 14, 12, 20, either 14 or 12 is false, and nobody can tell which one. So neither bounds a window.
+        let is_ambiguous = |four: &&[Reading]| {
+            let [a, b, c, d] = [0, 1, 2, 3].map(|at| four[at].sent.1);
+            a <= c && c < b && b <= d
+        };
+        let mut as_sent = readings.clone();
+        as_sent.sort_by_key(|it| it.sent);
+        as_sent.dedup_by_key(|it| it.sent);
+        let ambiguous = as_sent.windows(4).filter(is_ambiguous);
+        let ambiguous: Vec<_> = ambiguous
+            .flat_map(|it| [it[1].taken, it[2].taken])
+            .collect();
+        let is_good = |it: &&Reading| !it.is_spoiled && !ambiguous.contains(&it.taken);
+        let mut good: Vec<_> = readings.iter().filter(is_good).collect();
         good.sort_by_key(|it| it.taken);
         // The least and the most that the meter can have used until `time`.
         let used_until = |time: i64| {
