@@ -227,6 +227,13 @@ impl Aggregate {
         cx: &mut SeriesContext<'_>,
     ) -> Result<(usize, EventTime), AddError> {
         let (mut time, step) = (input.time(), cx.step);
+        // The counts of readings without a time of their own are in the order of their arrival, also if the clock of
+        // the bridge was set back.
+        if let Some(next) = series.next_count_time().filter(|_| !input.has_own_time())
+            && next.since(time) <= step.forget_after
+        {
+            time = time.max(next);
+        }
         match series.window_at(step.within(time), cx) {
             Err(AddError::Late) => {}
             found => return Ok((found?, time)),

@@ -34,7 +34,7 @@ pub(super) struct Increase {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Counter {
+pub(super) struct CounterHistory {
     /// The increase from the end of the final windows to the first reading, which then counts for certain. It is
     /// negative if those windows have a part of the increase behind that reading. `None` before a window is final.
     base: Option<Increase>,
@@ -49,7 +49,7 @@ struct CounterReading {
     summary: Option<Increase>,
 }
 
-/// The increase of a [`Counter`] over time, counted from the end of its final windows.
+/// The increase of a [`CounterHistory`] over time, counted from the end of its final windows.
 #[derive(Debug)]
 pub(super) struct Curve(Vec<CurvePoint>);
 
@@ -108,9 +108,9 @@ impl Sub for &Increase {
     }
 }
 
-// === impl Counter ===
+// === impl CounterHistory ===
 
-impl Counter {
+impl CounterHistory {
     /// A counter whose final windows end with this reading.
     pub(super) fn after(point: Point) -> Self {
         let mut counter = Self::default();

@@ -8,7 +8,7 @@ use bridge_core::codec::{ByteReader, DecodeError, put_long, put_varint};
 use bridge_core::{DurableState, EventTime, MessageId, ResultBasis};
 use bytes::Bytes;
 
-use super::counter::{Counter, Curve, Increase};
+use super::counter::{CounterHistory, Curve, Increase};
 use super::field::{FieldSums, Point, Ties};
 use super::window::{Fields, Share, Shares, TimeWindow, result_id};
 use super::{AddError, Aggregate, Numbers, ReadingKind};
@@ -42,7 +42,7 @@ pub(super) struct Series {
     final_until: EventTime,
     /// The last reading of each level in the forgotten windows, encoded.
     carried: Bytes,
-    counters: BTreeMap<String, Counter>,
+    counters: BTreeMap<String, CounterHistory>,
     /// In the order of their times. They do not overlap.
     windows: Vec<TimeWindow>,
 }
@@ -80,6 +80,12 @@ impl Series {
     /// A time that is not too late.
     pub(super) fn latest(&self) -> EventTime {
         self.latest.max(self.watermark).after(NANOSECOND)
+    }
+
+    /// The earliest time that is behind all readings of the counters; `None` without a counter.
+    pub(super) fn next_count_time(&self) -> Option<EventTime> {
+        let latest = self.counters.values().filter_map(CounterHistory::latest);
+        Some(latest.max()?.after(NANOSECOND))
     }
 
     pub(super) fn has_unsent(&self) -> bool {
@@ -427,7 +433,9 @@ impl Series {
                 [from.u64()?, from.u64()?].map(EventTime::from_nanos);
             for _ in 0..from.varint()? {
                 let name = from.text()?.to_owned();
-                series.counters.insert(name, Counter::decode(&mut from)?);
+                series
+                    .counters
+                    .insert(name, CounterHistory::decode(&mut from)?);
             }
         }
         while !from.is_empty() {
@@ -445,7 +453,7 @@ impl Series {
         let is_counter = |it: &TimeWindow| it.kind == ReadingKind::Counter;
         if self.windows.first().is_some_and(is_counter) {
             for (name, point) in decode_carried(&std::mem::take(&mut self.carried))? {
-                self.counters.insert(name, Counter::after(point));
+                self.counters.insert(name, CounterHistory::after(point));
             }
         }
         let mut windows = self.windows.iter_mut().filter(|it| is_counter(it));

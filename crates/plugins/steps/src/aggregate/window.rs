@@ -10,7 +10,7 @@ use bridge_core::{DurableState, EventTime, MessageId, Payload, Timestamp};
 use bytes::Bytes;
 use serde_json::Value;
 
-use super::counter::{Counter, Increase};
+use super::counter::{CounterHistory, Increase};
 use super::field::{FieldSums, Point, nanos, plain, quotient};
 use super::{AddError, ReadingKind};
 
@@ -127,7 +127,7 @@ impl TimeWindow {
     /// Moves the readings of its counters to `counters`. Version 0.2.0 has kept them in the windows.
     pub(super) fn move_counters(
         &mut self,
-        counters: &mut BTreeMap<String, Counter>,
+        counters: &mut BTreeMap<String, CounterHistory>,
     ) -> Result<(), AddError> {
         let mut fields = self.decode_fields(true)?;
         for (name, sums) in &mut fields {

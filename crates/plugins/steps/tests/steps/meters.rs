@@ -113,11 +113,12 @@ fn delivered(readings: &[Reading], rng: &mut SeededRng) -> Vec<Reading> {
     all
 }
 
-/// The increase of each window, by its start. `sent` has the time and the count of each reading.
+/// The increase of each window, by its start. `sent` has the time and the count of each reading, and `arrival` gives
+/// the time of the bridge for that of a reading.
 fn increases(
     mut state: MemoryState,
     sent: impl Iterator<Item = (i64, i64)>,
-    every: &str,
+    (every, arrival): (&str, fn(i64) -> i64),
 ) -> BTreeMap<i64, i64> {
     let step = Aggregate::new(AggregateSettings {
         every: every.to_owned(),
@@ -138,8 +139,7 @@ fn increases(
         let input = StepInput {
             topic: &topic,
             headers: &UserProperties::default(),
-            // The readings are a backlog, so that each wrong time is plausible.
-            received: time(BEGIN + 100 * DAY),
+            received: time(arrival(sent.0)),
             arrival: StepArrivalKind::First,
             payload: &Payload::new(decimal(sent.1)).at(time(sent.0).into()),
             is_revision: false,
@@ -152,6 +152,11 @@ fn increases(
     step.on_end(b"\"m\"", &mut state).unwrap();
     let windows = final_numbers(&state.results, &["increase"]).into_iter();
     windows.map(|(start, it)| (start, it[0])).collect()
+}
+
+/// The readings are a backlog, so that each wrong time is plausible.
+const fn much_later(_: i64) -> i64 {
+    BEGIN + 100 * DAY
 }
 
 fn compare_with_the_truth(meters: u64, days: i64, rarity: u64) {
@@ -180,7 +185,7 @@ fn compare_with_the_truth(meters: u64, days: i64, rarity: u64) {
         };
         for (every, length) in [("15m", QUARTER), ("1d", DAY)] {
             let sent = readings.iter().map(|it| it.sent);
-            let windows = increases(MemoryState::default(), sent, every);
+            let windows = increases(MemoryState::default(), sent, (every, much_later));
             let total = good[good.len() - 1].used - good[0].used;
             assert_eq!(
                 windows.values().sum::<i64>(),
@@ -212,6 +217,21 @@ fn i42_a_month_of_1_000_meters_has_the_true_totals() {
 }
 
 #[test]
+fn i42_a_clock_of_the_bridge_that_is_set_back_by_hours_costs_no_increase() {
+    for hours in [1, 5, 20] {
+        // The readings have no time of their own.
+        let sent = (0..200).map(|number| {
+            let set_back = if number < 100 { 0 } else { hours * 4 * QUARTER };
+            let time = BEGIN + number * 601_000 - set_back;
+            (time, number * 1_000)
+        });
+        let windows = increases(MemoryState::default(), sent, ("15m", |time| time));
+        assert_eq!(windows.values().sum::<i64>(), 199_000, "{hours} hours");
+        assert!(windows.values().all(|it| *it >= 0), "{windows:?}");
+    }
+}
+
+#[test]
 fn a_counter_goes_on_with_the_state_of_version_0_2_0() {
     // The window until minute 15 is final, and has ended with 103. Then came 104, 110, a reset to 2, and 5.
     let saved = "ffff3faa34a1738618640f000000000000000028287a237386180001670028287a2373861800505606f57386180104040001\
@@ -223,7 +243,7 @@ fn a_counter_goes_on_with_the_state_of_version_0_2_0() {
     state.values.insert(b"\"m\"".to_vec(), saved);
     let sent = [(BEGIN + 2 * QUARTER, 9_000), (BEGIN + 3 * QUARTER, 10_000)];
     assert_eq!(
-        Vec::from_iter(increases(state, sent.into_iter(), "15m")),
+        Vec::from_iter(increases(state, sent.into_iter(), ("15m", much_later))),
         [(BEGIN + QUARTER, 16_000), (BEGIN + 2 * QUARTER, 1_000)]
     );
 }
