@@ -115,11 +115,11 @@ groups:
           runbook: alerts.md#bridgedeadlettersfull
 
       - alert: BridgeWrongClock
-        expr: sum without (type, severity) (bridge_conditions{type="wrong_clock"}) > 0
+        expr: sum without (type, severity) (bridge_conditions{type=~"wrong_clock|clock_behind|clock_corrected"}) > 0
         for: 15m
         labels: { severity: ticket }
         annotations:
-          summary: "Devices that send to {{ $labels.instance }} have a wrong clock"
+          summary: "{{ $labels.instance }} or some of its devices have a wrong clock"
           runbook: alerts.md#bridgewrongclock
 
       - alert: BridgeRetainedRecordsFull

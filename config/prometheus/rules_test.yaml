@@ -304,7 +304,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, job: bridge, instance: "a:9090" }
             exp_annotations:
-              summary: "Devices that send to a:9090 have a wrong clock"
+              summary: "a:9090 or some of its devices have a wrong clock"
               runbook: alerts.md#bridgewrongclock
 
   - name: BridgeMessagesDropped

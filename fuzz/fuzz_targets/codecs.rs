@@ -63,7 +63,7 @@ libfuzzer_sys::fuzz_target!(|input: &[u8]| {
         let input = StepInput {
             topic: &topic,
             headers: &UserProperties::default(),
-            received: Timestamp::default(),
+            received: Timestamp::default().into(),
             arrival: StepArrivalKind::First,
             payload: &Payload::new(Bytes::copy_from_slice(payload)),
             is_revision: false,

@@ -49,7 +49,7 @@ libfuzzer_sys::fuzz_target!(|input: &[u8]| {
         let input = StepInput {
             topic: &topic,
             headers: &UserProperties::default(),
-            received: Timestamp::from_millis(1_800_000_000_123),
+            received: Timestamp::from_millis(1_800_000_000_123).into(),
             arrival: StepArrivalKind::First,
             payload,
             is_revision: false,

@@ -209,7 +209,6 @@ impl ControlShared {
         let known = join_all(ids.iter().map(facts)).await;
         let mut begun = Vec::with_capacity(ids.len());
         for (id, facts) in ids.iter().zip(known) {
-            let message_id = self.new_id();
             let change = match (kind, facts) {
                 (JobKind::Delete, Ok(facts)) => DeadLetterAction::Delete {
                     exists: facts.is_some(),
@@ -221,7 +220,7 @@ impl ControlShared {
                 (JobKind::Redrive, Ok(facts)) if options.dry_run => {
                     DeadLetterAction::DryRun { facts }
                 }
-                (JobKind::Redrive, Ok(facts)) => DeadLetterAction::Redrive { message_id, facts },
+                (JobKind::Redrive, Ok(facts)) => DeadLetterAction::redrive(self.new_id(), facts),
                 (_, Err(failure)) => {
                     begun.push((ready(failure.into()).boxed(), None));
                     continue;
@@ -230,8 +229,12 @@ impl ControlShared {
             // Start watching before the message moves, because its binding may be faster than this
             // task.
             let binding = self.runtime.topology.binding(&id.binding);
-            let binding = binding.filter(|_| options.wait.is_some());
-            let watched = binding.map(|binding| binding.watch(message_id));
+            let watched = match (&change, binding.filter(|_| options.wait.is_some())) {
+                (DeadLetterAction::Redrive { message_id, .. }, Some(binding)) => {
+                    Some(binding.watch(*message_id))
+                }
+                _ => None,
+            };
             begun.push((self.begin_move(id, change).await, watched));
         }
         begun

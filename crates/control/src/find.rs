@@ -124,14 +124,15 @@ pub struct FoundPage {
 }
 
 /// The number and the tag of an entry of the store, and why and when it was given up if it is a
-/// dead letter.
-pub(crate) type EntryFacts<'a> = (Seq, u32, Option<&'a DeadLetterInfo>);
+/// dead letter. The id of its message is missing if the entry is damaged.
+pub(crate) type EntryFacts<'a> = (Seq, u32, Option<&'a DeadLetterInfo>, Option<MessageId>);
 
 pub(crate) fn facts_of(entry: &StoredEntry) -> EntryFacts<'_> {
     (
         entry.seq,
         EntryId::tag_of(entry),
         entry.dead_letter.as_ref(),
+        entry.message.as_ref().ok().map(|it| it.id),
     )
 }
 
@@ -141,18 +142,31 @@ impl MessageFilter {
         self.given_up != DeadLetterSelector::ALL || !self.entries.is_empty()
     }
 
+    /// The part of `given_up` that a store can check. A store knows no correction of the clock.
+    pub(crate) fn given_up_in_store(&self) -> DeadLetterSelector {
+        let mut selector = self.given_up;
+        if self.which.clock.has_corrections() {
+            (selector.since, selector.until) = (None, None);
+        }
+        selector
+    }
+
     /// Checks `given_up` and `entries`. `entry` is `None` for a message that is not in the store.
     pub(crate) fn matches_entry(
         &self,
         binding: &BindingKey,
         entry: Option<EntryFacts<'_>>,
     ) -> bool {
-        let Some((seq, tag, letter)) = entry else {
+        let Some((seq, tag, letter, message)) = entry else {
             return !self.names_entries();
         };
         let is_named = |id: &EntryId| (id.seq, id.tag, &id.binding) == (seq, tag, binding);
-        (self.given_up == DeadLetterSelector::ALL
-            || letter.is_some_and(|it| self.given_up.matches(it)))
+        let is_selected = |letter: &DeadLetterInfo| {
+            let shown = letter.last_refusal;
+            let time = message.map_or(shown, |id| self.which.clock.arrival(id, shown).time);
+            self.given_up.matches_reason(letter.reason) && self.given_up.matches_time(time)
+        };
+        (self.given_up == DeadLetterSelector::ALL || letter.is_some_and(is_selected))
             && (self.entries.is_empty() || self.entries.iter().any(is_named))
     }
 
@@ -420,7 +434,9 @@ impl ControlShared {
             && which
                 .digest
                 .is_none_or(|digest| digest == PayloadDigest::of(&message.payload))
-            && filter.content.matches(message, stored.received)
+            && filter
+                .content
+                .matches(message, which.clock.arrival(stored.id, stored.received))
     }
 
     /// A waiting message as a search shows it.
@@ -429,8 +445,14 @@ impl ControlShared {
         binding: &BindingKey,
         stored: &StoredMessage,
         sent_to: Option<Topic>,
-        place: MessageLocation,
+        mut place: MessageLocation,
     ) -> FoundMessage {
+        let clock = self.runtime.clock.history();
+        if let MessageLocation::DeadLetter { info, .. } = &mut place {
+            for time in [&mut info.first_refusal, &mut info.last_refusal] {
+                *time = clock.arrival(stored.id, *time).time;
+            }
+        }
         FoundMessage {
             id: stored.id,
             cause: stored.cause.map(|cause| cause.id),
@@ -438,7 +460,7 @@ impl ControlShared {
             is_resent: stored.original.as_ref().is_some_and(|it| it.is_resent),
             binding: Some(binding.clone()),
             session: stored.session.clone(),
-            received: stored.arrived(),
+            received: clock.arrival(stored.id, stored.arrived()).time,
             topic: stored.message.topic.clone(),
             sent_to,
             key: self.key(binding, stored),

@@ -27,8 +27,8 @@ mod waiting;
 use std::sync::{Arc, OnceLock, Weak};
 
 use bridge_core::{
-    BindingKey, InvalidStep, MessageId, Name, PeerQueues, ReadFrom, ReadLimit, RetainedError, Seq,
-    Step, StoreError,
+    BindingKey, ClockHistory, InvalidStep, MessageId, Name, PeerQueues, ReadFrom, ReadLimit,
+    RetainedError, Seq, Step, StoreError, Timestamp,
 };
 use bridge_runtime::operator::{RuntimeHandle, TooManyTaps};
 use bridge_runtime::{TapFilter, TapReceiver};
@@ -323,7 +323,13 @@ impl ControlShared {
     }
 
     fn new_id(&self) -> MessageId {
-        MessageId::new(self.runtime.clock.wall(), rand::random())
+        let id = MessageId::new(self.runtime.clock.wall(), rand::random());
+        self.runtime.clock.history().stamp(id)
+    }
+
+    /// When the message or the job `id` has begun, as a time that is later for a later one (I42).
+    fn ordered_time(&self, id: MessageId) -> Timestamp {
+        self.runtime.clock.history().arrival_of(id).for_comparison()
     }
 
     /// Runs `work` in a task of its own, so that it continues when the caller disconnects.
@@ -370,6 +376,12 @@ impl ControlShared {
 }
 
 impl Control {
+    /// The history of the clock of the bridge, which corrects times of arrival.
+    pub fn clock_history(&self) -> ClockHistory {
+        let shared = self.running();
+        shared.map_or(ClockHistory::NONE, |it| it.runtime.clock.history().clone())
+    }
+
     fn of(shared: &Arc<ControlShared>) -> Self {
         Self {
             shared: Arc::downgrade(shared),

@@ -39,6 +39,8 @@ pub(crate) enum DeadLetterAction {
 pub(crate) struct MessageFacts {
     pub(crate) size: u64,
     received: Timestamp,
+    /// The period of the clock to which `received` belongs.
+    clock_period: u32,
     /// The expiry interval in seconds.
     expiry: Option<u32>,
 }
@@ -48,8 +50,17 @@ impl MessageFacts {
         Self {
             size: stored.message.size(),
             received: stored.received,
+            clock_period: stored.id.clock_period(),
             expiry: stored.message.properties.message_expiry,
         }
+    }
+}
+
+impl DeadLetterAction {
+    /// The new `id` keeps the period of the old one, so that a correction of the clock still applies to the message.
+    pub(crate) fn redrive(id: MessageId, facts: Option<MessageFacts>) -> Self {
+        let message_id = facts.map_or(id, |it| id.with_clock_period(it.clock_period));
+        Self::Redrive { message_id, facts }
     }
 }
 

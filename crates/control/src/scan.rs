@@ -158,7 +158,7 @@ async fn searched(
     let searching = spawn_blocking(move || {
         for letter in page.iter_mut().flat_map(|entry| &mut entry.letter) {
             letter.take_if(|it| {
-                let facts = Some((it.id.seq, it.id.tag, Some(&it.info)));
+                let facts = Some((it.id.seq, it.id.tag, Some(&it.info), Some(it.stored.id)));
                 !shared.matches(&filter, &it.id.binding, (&it.stored, facts), None)
             });
         }

@@ -1,5 +1,6 @@
 //! Clocks that are passed in, so that tests of code that depends on time do not have to wait.
 
+mod history;
 mod jumps;
 
 use std::fmt;
@@ -12,57 +13,9 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use parking_lot::Mutex;
 use rustix::time::{ClockId, clock_gettime};
 
+pub use self::history::{ArrivalTime, ClockHistory, ClockRepair};
 pub use self::jumps::ClockJumps;
-
-/// A wall-clock instant: milliseconds since 1970-01-01T00:00:00Z.
-///
-/// Use it for times that are stored or shown. To measure how much time has passed, use
-/// [`Clock::monotonic`], which nobody can set.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
-pub struct Timestamp(u64);
-
-impl Timestamp {
-    /// The instant `millis` milliseconds after the epoch.
-    pub const fn from_millis(millis: u64) -> Self {
-        Self(millis)
-    }
-
-    /// Milliseconds since the epoch.
-    pub const fn as_millis(self) -> u64 {
-        self.0
-    }
-
-    /// The time from `earlier` to this instant; zero if the wall clock was set back to before
-    /// `earlier`.
-    pub const fn since(self, earlier: Self) -> Duration {
-        Duration::from_millis(self.0.saturating_sub(earlier.0))
-    }
-
-    /// The instant `duration` later, limited to the largest value that the type can hold.
-    pub fn after(self, duration: Duration) -> Self {
-        let millis = u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
-        Self(self.0.saturating_add(millis))
-    }
-}
-
-impl fmt::Display for Timestamp {
-    /// RFC 3339 in UTC, to the millisecond.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let instant = i64::try_from(self.0)
-            .ok()
-            .and_then(|millis| jiff::Timestamp::from_millisecond(millis).ok());
-        match instant {
-            Some(instant) => write!(f, "{instant:.3}"),
-            None => write!(f, "{} ms after 1970", self.0),
-        }
-    }
-}
-
-impl fmt::Debug for Timestamp {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+use crate::Timestamp;
 
 /// A source of time.
 pub trait Clock: Send + Sync + fmt::Debug + 'static {
@@ -71,10 +24,11 @@ pub trait Clock: Send + Sync + fmt::Debug + 'static {
     /// The time since an arbitrary start. It never goes backwards; use it for pacing and deadlines.
     fn monotonic(&self) -> Duration;
 
-    /// The jumps of the wall clock until now, also those before this process. Empty if this clock
-    /// does not remember them.
-    fn jumps(&self) -> ClockJumps {
-        ClockJumps::default()
+    /// The history of the wall clock up to this moment, also that from before this process. It is empty if
+    /// this clock records none. Each call looks at the clock, so it notices a jump that has just happened.
+    fn history(&self) -> &ClockHistory {
+        static NONE: ClockHistory = ClockHistory::NONE;
+        &NONE
     }
 
     /// Pending while a simulation halts the process that uses this clock; the task is woken when
@@ -197,17 +151,6 @@ impl Clock for ManualClock {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn an_instant_reads_as_rfc_3339() {
-        let instant = Timestamp::from_millis(1_764_486_000_042);
-        assert_eq!(instant.to_string(), "2025-11-30T07:00:00.042Z");
-        assert!(
-            Timestamp::from_millis(u64::MAX)
-                .to_string()
-                .contains("after 1970")
-        );
-    }
 
     #[test]
     fn a_wall_clock_set_back_never_makes_a_negative_age() {

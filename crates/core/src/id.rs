@@ -189,11 +189,15 @@ impl QueueId {
 #[error("a message id has 32 hexadecimal digits, as in 019ad4a2-5614-7707-8707-070707070707")]
 pub struct InvalidMessageId;
 
-/// The id of a message, which never changes: a UUID v7, so ids sort by time of arrival.
+/// The id of a message, which never changes: a UUID v7, so ids sort by the time that the clock has shown at their
+/// arrival.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct MessageId(Uuid);
 
 impl MessageId {
+    /// The highest value of [`Self::clock_period`].
+    pub const MAX_CLOCK_PERIOD: u32 = 0xff_ffff;
+
     /// A new id for a message that arrived at `now`; `random` fills the bits after the timestamp.
     pub fn new(now: Timestamp, random: [u8; 10]) -> Self {
         Self(uuid::Builder::from_unix_timestamp_millis(now.as_millis(), &random).into_uuid())
@@ -215,6 +219,21 @@ impl MessageId {
         // The ids of one source differ only in their time and in their last four bytes.
         let tag = u32::from_be_bytes([a, b, c, d]) ^ u32::from_be_bytes([n0, n1, n2, n3]);
         if tag == 0 { 1 } else { tag }
+    }
+
+    /// Names the period of the [`ClockHistory`](crate::ClockHistory) in which the message has arrived. These
+    /// are three of the random bytes, so an id without a period has some number that no history knows.
+    pub const fn clock_period(self) -> u32 {
+        let [.., a, b, c, _, _, _, _] = self.to_bytes();
+        u32::from_be_bytes([0, a, b, c])
+    }
+
+    /// The same id with another [`Self::clock_period`].
+    #[must_use]
+    pub const fn with_clock_period(self, period: u32) -> Self {
+        let mut bytes = self.to_bytes();
+        [_, bytes[9], bytes[10], bytes[11]] = period.to_be_bytes();
+        Self::from_bytes(bytes)
     }
 
     /// When the id was assigned.

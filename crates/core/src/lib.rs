@@ -46,6 +46,7 @@ mod step;
 mod store;
 mod store_error;
 mod template;
+mod timestamp;
 mod topic;
 mod user_properties;
 mod verdict;
@@ -53,7 +54,10 @@ mod verdict;
 pub use adaptive_limit::{AdaptiveLimit, LimitGrowth};
 pub use backoff::{Backoff, InvalidBackoff};
 pub use bytes::Bytes;
-pub use clock::{Clock, ClockJumps, ManualClock, SystemClock, Timestamp, process_task};
+pub use clock::{
+    ArrivalTime, Clock, ClockHistory, ClockJumps, ClockRepair, ManualClock, SystemClock,
+    process_task,
+};
 pub use entry_id::{EntryId, InvalidEntryId};
 pub use event_time::{EventTime, InvalidEventTime, decimal_to_nanos};
 pub use exchanges::session::{OpenExchanges, SessionExchanges};
@@ -106,6 +110,7 @@ pub use template::{
     InvalidTemplate, RenderError, Template, TemplateContext, TemplateProblem, TemplateValue,
     TopicShape,
 };
+pub use timestamp::Timestamp;
 pub use topic::{FilterTrie, InvalidFilter, InvalidTopic, Topic, TopicFilter, TopicSearch};
 pub use user_properties::UserProperties;
 pub use verdict::{AckPacket, DeliveryPath, DisconnectClass, Disposition, ReasonCodeRule, Verdict};

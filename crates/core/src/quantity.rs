@@ -11,7 +11,7 @@ use bytesize::ByteSize;
 use jiff::SpanRelativeTo;
 use jiff::fmt::friendly::SpanParser;
 
-use crate::clock::Timestamp;
+use crate::Timestamp;
 
 /// Why a text is not a duration, a size or a rate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]

@@ -306,6 +306,9 @@ pub struct Envelope {
     pub shown_settings: Vec<(String, String)>,
     /// The templates of [`Outgoing::parameters`].
     pub parameters: Vec<(String, Template)>,
+    /// The parameter by which the destination decides which of two messages is the newer one. A time of
+    /// arrival in it does not fall when the clock is set back (I42).
+    pub ordering_parameter: Option<String>,
     /// The key of a message. With `None`, as for MQTT, it is the topic at the destination, and the
     /// sink sends all messages in their order.
     pub order_by: Option<OrderBy>,

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use crate::{EventTime, MessageId, Timestamp, Topic, UserProperties};
+use crate::{ArrivalTime, EventTime, MessageId, Timestamp, Topic, UserProperties};
 
 /// The most bytes of the text of a [`StepError`].
 const MAX_ERROR_BYTES: usize = 500;
@@ -58,6 +58,13 @@ pub trait Step: Send + Sync + fmt::Debug {
     /// Whether it may correct a result, by emitting another one with the same time. The results of such a step
     /// are sent only when its state is on disk, so that a crash takes back nothing that a destination has got.
     fn revises_results(&self) -> bool {
+        false
+    }
+
+    /// Whether the step puts the time of arrival of `input` into its output. Then a resend has to repair that
+    /// output if the clock of the bridge turns out to be wrong. An alarm says no, because a resend would raise it again.
+    fn outputs_arrival(&self, input: &StepInput<'_>) -> bool {
+        let _ = input;
         false
     }
 
@@ -121,6 +128,9 @@ pub enum Durability {
     /// State for reading later messages, such as their names and types. Its changes are kept also if the
     /// step fails on the message, because that message may have shown that the state is out of date.
     Lookup,
+    /// State that the step can also keep in memory, at the price of forgetting it at a restart. The step gets no
+    /// [`DurableState`] if replicas share its messages, and losing the state needs no confirmation.
+    Optional,
 }
 
 /// How a message has come to the steps.
@@ -148,7 +158,7 @@ pub struct StepInput<'a> {
     /// The headers; in MQTT 5, the user properties.
     pub headers: &'a UserProperties,
     /// When the bridge received the message.
-    pub received: Timestamp,
+    pub received: ArrivalTime,
     /// Whether it is new, repeated or redriven.
     pub arrival: StepArrivalKind,
     /// The payload, as the step before has left it.
@@ -327,12 +337,21 @@ pub struct StepId {
 impl StepInput<'_> {
     /// The reading's own time, or else when it was received.
     pub fn time(&self) -> EventTime {
-        self.payload.time.unwrap_or(self.received.into())
+        self.payload.time.unwrap_or(self.received.time.into())
+    }
+
+    /// The latest own time that a reading may have. There is no limit while the clock of the bridge is known to be
+    /// behind (I42).
+    pub fn latest_plausible(&self) -> EventTime {
+        match self.received.estimate {
+            Some(_) => EventTime::from_nanos(u64::MAX),
+            None => EventTime::from(self.received.time).after(EventTime::MAX_AHEAD),
+        }
     }
 
     /// Whether the reading has another time than that of its arrival.
     pub fn has_own_time(&self) -> bool {
-        self.time() != self.received.into()
+        self.time() != self.received.time.into()
     }
 }
 

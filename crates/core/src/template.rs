@@ -12,7 +12,7 @@ use bytes::Bytes;
 use self::filter::TemplateFilter;
 pub use self::parse::{InvalidTemplate, TemplateProblem};
 pub use self::shape::TopicShape;
-use crate::{InvalidTopic, JsonPath, MessageId, Name, NotJson, StoredMessage, Topic};
+use crate::{InvalidTopic, JsonPath, MessageId, Name, NotJson, StoredMessage, Timestamp, Topic};
 
 /// A parsed template such as `plants/7/{topic}`.
 ///
@@ -83,6 +83,8 @@ pub struct TemplateContext<'a> {
     session: &'a Name,
     route: &'a Name,
     message: Option<&'a StoredMessage>,
+    /// The time of arrival, which may differ from the stored one.
+    received: Timestamp,
     stand_in: Option<&'a str>,
 }
 
@@ -224,6 +226,17 @@ impl Template {
         self.fields().any(TemplateField::reads_message)
     }
 
+    /// Whether the result for `stored` has its time of arrival.
+    pub fn shows_arrival(&self, stored: &StoredMessage) -> bool {
+        self.fields().any(|field| match field {
+            TemplateField::Received => true,
+            TemplateField::Time => stored
+                .own_time()
+                .is_none_or(|own| own == stored.received.into()),
+            _ => false,
+        })
+    }
+
     /// A template to show results with: it has `mask` in the place of each literal text.
     pub fn masked(&self, mask: &str) -> Self {
         let parts = self.parts.iter().map(|part| match part {
@@ -335,6 +348,7 @@ impl<'a> TemplateContext<'a> {
     pub const fn of(stored: &'a StoredMessage, route: &'a Name) -> Self {
         Self {
             message: Some(stored),
+            received: stored.received,
             ..Self::example(&stored.message.topic, &stored.session, route)
         }
     }
@@ -347,8 +361,16 @@ impl<'a> TemplateContext<'a> {
             session,
             route,
             message: None,
+            received: Timestamp::from_millis(0),
             stand_in: None,
         }
+    }
+
+    /// The message has arrived at `time`, although the clock has shown another one.
+    #[must_use]
+    pub const fn received_at(mut self, time: Timestamp) -> Self {
+        self.received = time;
+        self
     }
 
     /// Each placeholder that [reads the message](Template::reads_message) gives `text`.
@@ -423,13 +445,11 @@ impl TemplateField {
                 Some(id.to_string().into())
             }
             Self::Received | Self::Time => {
-                let own = stored
-                    .and_then(StoredMessage::own_time)
-                    .filter(|_| *self == Self::Time);
-                let time = own
-                    .or(stored.map(|stored| stored.received.into()))
-                    .unwrap_or_default();
-                Some(time.to_string().into())
+                // The step `time` may have named the time of arrival as the own one.
+                let own =
+                    stored.and_then(|it| it.own_time().filter(|own| *own != it.received.into()));
+                let own = own.filter(|_| *self == Self::Time);
+                Some(own.unwrap_or(context.received.into()).to_string().into())
             }
         })
     }

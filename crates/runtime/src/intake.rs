@@ -15,7 +15,7 @@ use std::time::Duration;
 use bridge_core::{
     Backoff, Clock, Delivery, DeliveryStore, DiscardReason, DiscardedMessage, FilterTrie,
     MarkOwnedError, Message, MessageId, MessageIds, Name, ReadLimit, Source, SourceWindow,
-    StepArrivalKind, StoredMessage, Subscription, Topic, TopicFilter, UnsettledMessages,
+    StepArrivalKind, StoredMessage, Subscription, Timestamp, Topic, TopicFilter, UnsettledMessages,
 };
 use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
 use parking_lot::{RwLock, RwLockReadGuard};
@@ -256,10 +256,15 @@ impl Intake {
             } = self.source.discarded().await;
             // The replacement character stands for a topic that is not known.
             if let Some(topic) = topic.or_else(|| Topic::parse("\u{fffd}").ok()) {
-                let record = self.discard_record(self.ids.next(received), topic, size, reason);
+                let record = self.discard_record(self.new_id(received), topic, size, reason);
                 self.trail.record_without_payload(record, unreported);
             }
         }
+    }
+
+    /// The id of a message that has just arrived at `received`.
+    fn new_id(&self, received: Timestamp) -> MessageId {
+        self.clock.history().stamp(self.ids.next(received))
     }
 
     /// The record of a message that no binding gets.
@@ -545,7 +550,7 @@ impl Intake {
         if surplus > 0 {
             drop(share.split(surplus));
         }
-        let id = self.ids.next(delivery.received);
+        let id = self.new_id(delivery.received);
         if bindings.is_empty() {
             self.metrics.unrouted.inc();
             let message = &delivery.message;

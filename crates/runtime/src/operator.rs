@@ -245,7 +245,12 @@ impl RuntimeHandle {
 
     /// The steps of a binding for a resend, with a state of their own.
     pub fn resend_trial(&self, route: &RouteSpec, binding: &BindingSpec) -> ResendTrial {
-        ResendTrial::new(route, binding, self.queues.memory.budget)
+        ResendTrial::new(
+            route,
+            binding,
+            self.queues.memory.budget,
+            self.clock.history().clone(),
+        )
     }
 
     // === taps and metrics ===

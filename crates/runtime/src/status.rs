@@ -1,5 +1,6 @@
 //! The status of running routes: the state of each session and binding, and the conditions.
 
+mod clock;
 pub(crate) mod diagnosis;
 mod events;
 mod retired;
@@ -265,6 +266,8 @@ impl StatusReader {
         for (route, state) in &topology.states {
             symptoms.extend(diagnosis::step_state(route, state, now.monotonic));
         }
+        let clock = self.clock.history();
+        symptoms.extend(clock::symptoms(clock, &topology.routes));
         for route in &topology.routes {
             let steps = route
                 .keys()
@@ -272,7 +275,7 @@ impl StatusReader {
             symptoms.extend(
                 steps
                     .into_iter()
-                    .flat_map(|it| it.route.device_faults.symptoms(route, now.monotonic)),
+                    .flat_map(|it| it.route.device_faults.symptoms(route, now.monotonic, clock)),
             );
         }
         symptoms.extend(retired::check(&topology, &service, &mut status));

@@ -16,9 +16,9 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, Durability, DurableState as _, EventTime, MAX_PARTS, MessageId, MessageStage, Name,
-    OriginalRef, Payload, PayloadFormat, Step, StepArrivalKind, StepError, StepId, StepInput,
-    StepOutput, StoredMessage, Timestamp, Topic, work_budget,
+    ArrivalTime, BindingKey, DeviceFault, Durability, DurableState as _, EventTime, MAX_PARTS,
+    MessageId, MessageStage, Name, OriginalRef, Payload, PayloadFormat, Step, StepArrivalKind,
+    StepError, StepId, StepInput, StepOutput, StoredMessage, Timestamp, Topic, work_budget,
 };
 use bridge_trail::{DropPolicy, MessageOutcome};
 use tracing::error;
@@ -55,6 +55,10 @@ pub(crate) struct StepRun {
     merged: Vec<MessageId>,
     /// How far the latest own time of these is ahead of their arrival.
     lead: Duration,
+    /// Whether a wrong clock of the bridge would spoil what the steps have made of the message.
+    pub(crate) relies_on_clock: bool,
+    /// How far an own time was ahead of the clock, if that clock was known to be behind.
+    pub(crate) doubted_lead: Option<Duration>,
     /// See [`StepInput::is_revision`].
     is_revision: bool,
     work_left: u64,
@@ -99,6 +103,7 @@ pub(crate) struct BindingSteps {
 /// One message on its way through the steps of several bindings.
 pub(crate) struct StepPass<'a> {
     stored: &'a StoredMessage,
+    received: ArrivalTime,
     pub(crate) state: StateAccess<'a>,
     /// The message before the first step.
     pub(crate) unchanged: StepRun,
@@ -123,8 +128,19 @@ impl StepRun {
             original: None,
             merged: Vec::new(),
             lead: Duration::ZERO,
+            relies_on_clock: false,
+            doubted_lead: None,
             is_revision: false,
             work_left: work_budget(stored.message.payload.len()),
+        }
+    }
+
+    /// Records the own times that nothing has checked, because the clock was known to be behind.
+    fn note_own_times(&mut self, shown: EventTime) {
+        let times = self.payloads.iter().filter_map(|it| it.time);
+        for time in times.filter(|time| *time != shown) {
+            self.relies_on_clock |= time < Timestamp::EARLIEST_VALID.into();
+            self.doubted_lead = self.doubted_lead.max(Some(time.since(shown)));
         }
     }
 
@@ -141,7 +157,7 @@ impl StepRun {
     fn apply(
         &mut self,
         step: &dyn Step,
-        (stored, arrival): (&StoredMessage, StepArrivalKind),
+        (stored, received, arrival): (&StoredMessage, ArrivalTime, StepArrivalKind),
         state: &mut StateAccess<'_>,
         counts: &mut StepCounts,
     ) -> Result<(), StepError> {
@@ -153,13 +169,14 @@ impl StepRun {
             let input = StepInput {
                 topic: &message.topic,
                 headers: &message.properties.user_properties,
-                received: stored.received,
+                received,
                 arrival,
                 payload,
                 is_revision: self.is_revision,
                 work_left: &work,
             };
             state.own_time = payload.time;
+            self.relies_on_clock |= step.outputs_arrival(&input);
             let output = without_panic(|| step.apply(&input, state))?;
             state.decided(matches!(output, StepOutput::Drop));
             is_changed |= !matches!(output, StepOutput::Pass);
@@ -172,7 +189,8 @@ impl StepRun {
                 StepOutput::Merge(result) => {
                     counts.merged += 1;
                     self.merged.push(result);
-                    self.lead = self.lead.max(input.time().since(stored.received.into()));
+                    let arrived = received.estimate.unwrap_or(received.time);
+                    self.lead = self.lead.max(input.time().since(arrived.into()));
                 }
                 StepOutput::Replace(mut new) => {
                     for part in &mut new {
@@ -392,7 +410,7 @@ impl RouteSteps {
 
 impl<'a> StepPass<'a> {
     pub(crate) fn new(
-        stored: &'a StoredMessage,
+        (stored, received): (&'a StoredMessage, ArrivalTime),
         memory: &'a StepMemory,
         now: Duration,
         arrival: StepArrivalKind,
@@ -401,6 +419,7 @@ impl<'a> StepPass<'a> {
         state.is_retained = stored.message.retain;
         Self {
             stored,
+            received,
             state,
             unchanged: StepRun::new(stored),
             routes: Vec::new(),
@@ -486,35 +505,46 @@ impl<'a> StepPass<'a> {
                 .state
                 .as_ref()
                 .zip(own.clone().find(|step| step.index == index));
-            let is_lookup = spec.step.durability() == Durability::Lookup;
+            let durability = spec.step.durability();
+            let is_lookup = durability == Durability::Lookup;
             self.state.transaction = durable.map(|(state, step)| {
                 // Prefer the reading's own time for the digest, because a redelivery has a
                 // different time of arrival.
                 let (mut times, arrival) = (
                     run.payloads.iter().filter_map(|it| it.time),
-                    self.stored.received.into(),
+                    self.received.time.into(),
                 );
                 let time = times
                     .clone()
                     .find(|time| *time != arrival)
                     .or_else(|| times.next());
-                let digest = (is_lookup || time.is_some()).then(|| digest(self.stored, time));
+                let recognises = is_lookup || (time.is_some() && durability == Durability::Results);
+                let digest = recognises.then(|| digest(self.stored, time));
                 StateTransaction::new(state, step, &self.stored.message.topic).of_message(digest)
             });
             let mut counts = StepCounts::new(spec.id);
             let applied = run.apply(
                 &*spec.step,
-                (self.stored, self.arrival),
+                (self.stored, self.received, self.arrival),
                 &mut self.state,
                 &mut counts,
             );
             for (fault, device) in self.state.faults.drain(..) {
-                route.device_faults.add(fault, &device, self.state.now);
+                run.relies_on_clock |= fault == DeviceFault::WrongClock;
+                (route.device_faults).add(fault, &device, (self.stored.id, self.state.now));
             }
-            let is_kept =
-                self.arrival != StepArrivalKind::Redriven && (applied.is_ok() || is_lookup);
+            if self.received.is_clock_behind() {
+                run.note_own_times(self.received.time.into());
+            }
+            // A redrive may reach only one of the bindings that share a state. An optional state does not mind.
+            let is_redriven = self.arrival == StepArrivalKind::Redriven;
+            let is_kept = (!is_redriven || durability == Durability::Optional)
+                && (applied.is_ok() || is_lookup);
             if let Some((state, step)) = durable.filter(|_| is_kept) {
                 self.commit(route, state, step);
+                if is_redriven {
+                    state.changed.notify_one();
+                }
             }
             if let Err(error) = applied {
                 run.fail(spec.id, &error);
@@ -536,7 +566,11 @@ impl<'a> StepPass<'a> {
         {
             self.changed.push(state.clone());
         }
-        let origin = (&stored.session, &stored.message.topic, stored.received);
+        let origin = (
+            &stored.session,
+            &stored.message.topic,
+            self.received.for_comparison(),
+        );
         self.emitted.extend(
             results
                 .into_iter()

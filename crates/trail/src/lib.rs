@@ -126,7 +126,13 @@ impl Trail {
         audit: AuditOptions,
         clock: Arc<dyn Clock>,
     ) -> io::Result<(Self, TrailThread)> {
-        let writer = TrailWriter::open(storage.clone(), limits, audit.clone(), clock.wall())?;
+        let writer = TrailWriter::open_after(
+            clock.history().jumps(),
+            storage.clone(),
+            limits,
+            audit.clone(),
+            clock.wall(),
+        )?;
         if writer.was_killed {
             warn!(
                 event = "trail_cut_short",
@@ -155,7 +161,13 @@ impl Trail {
         audit: AuditOptions,
         clock: Arc<dyn Clock>,
     ) -> io::Result<(Self, testing::TrailDriver)> {
-        let writer = TrailWriter::open(storage.clone(), limits, audit.clone(), clock.wall())?;
+        let writer = TrailWriter::open_after(
+            clock.history().jumps(),
+            storage.clone(),
+            limits,
+            audit.clone(),
+            clock.wall(),
+        )?;
         let (recorder, driver) = testing::TrailDriver::new(writer, clock);
         let trail = Self {
             recorder: Some(recorder),

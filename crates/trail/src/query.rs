@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use bridge_core::codec::DecodeError;
-use bridge_core::{BindingKey, MessageId, Name, Timestamp, TopicSearch};
+use bridge_core::{BindingKey, ClockHistory, MessageId, Name, Timestamp, TopicSearch};
 
 use crate::block::records::RecordBlock;
 use crate::gap::{GapCause, TrailGap};
@@ -30,6 +30,8 @@ pub struct TrailQuery {
     pub since: Option<Timestamp>,
     /// Only messages that the bridge received before this time.
     pub until: Option<Timestamp>,
+    /// Corrects the times of arrival before they are compared with `since` and `until`.
+    pub clock: ClockHistory,
     /// Only messages with this outcome.
     pub end: Option<OutcomeKind>,
     /// Only records before this position.
@@ -54,9 +56,10 @@ impl TrailQuery {
         earlier: [Option<MessageId>; 2],
     ) -> bool {
         let is_wanted = |id| self.ids.contains(&id);
+        let received = || self.clock.arrival(id, received).time;
         (self.ids.is_empty() || is_wanted(id) || earlier.into_iter().flatten().any(is_wanted))
-            && self.since.is_none_or(|since| received >= since)
-            && self.until.is_none_or(|until| received < until)
+            && self.since.is_none_or(|since| received() >= since)
+            && self.until.is_none_or(|until| received() < until)
     }
 
     /// Whether the query matches a message with this key.
@@ -103,15 +106,17 @@ impl TrailQuery {
 
     /// The query matches no message that was received before this time.
     pub fn begins(&self) -> Option<Timestamp> {
-        let first = self.ids.iter().map(|id| id.created_at()).min();
-        self.since.max(first)
+        let first = self
+            .ids
+            .iter()
+            .map(|id| id.created_at().min(self.clock.arrival_of(*id).time));
+        self.since.max(first.min())
     }
 
     /// Whether records between these times can match. The time of an id is not used: if the clock
     /// was set back, a message is redriven before the time at which it was received.
-    pub(crate) fn overlaps(&self, (earliest, latest): (Timestamp, Timestamp)) -> bool {
-        self.since.is_none_or(|since| latest >= since)
-            && self.until.is_none_or(|until| earliest < until)
+    pub(crate) fn overlaps(&self, span: (Timestamp, Timestamp)) -> bool {
+        overlaps(span, (self.since, self.until), &self.clock)
     }
 
     /// Whether records between these times can have one of the ids themselves.
@@ -137,6 +142,18 @@ impl TrailQuery {
             _ => Ok(may_match),
         }
     }
+}
+
+/// Whether a message with a stored time within `span` can have arrived at `since` or later, and before `until`.
+pub(crate) fn overlaps(
+    span: (Timestamp, Timestamp),
+    (since, until): (Option<Timestamp>, Option<Timestamp>),
+    clock: &ClockHistory,
+) -> bool {
+    let overlaps = |(earliest, latest)| {
+        since.is_none_or(|since| latest >= since) && until.is_none_or(|until| earliest < until)
+    };
+    overlaps(span) || clock.possible_spans(span).into_iter().any(overlaps)
 }
 
 /// The position of a record in the trail. It does not change while the record exists. Positions

@@ -511,6 +511,7 @@ impl Recorder {
         writer.max_dictionary_bytes = waiting.quarter();
         flushes.append(&mut waiting.flushes);
         drop(waiting);
+        writer.jumps = clock.history().jumps();
         // While this fails, the buffer keeps the rest, within its limits.
         writer.write_pending(clock.wall())?;
         for _ in 0..record_blocks {

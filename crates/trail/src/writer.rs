@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, io};
 
-use bridge_core::Timestamp;
+use bridge_core::{ClockJumps, Timestamp};
 use tracing::{error, warn};
 
 use crate::audit::AuditOptions;
@@ -70,6 +70,8 @@ pub struct TrailWriter {
     bytes_until_retention: u64,
     /// It also runs again an interval after this time.
     last_retention: Timestamp,
+    /// A jump of the clock makes no record older. Otherwise it would delete the messages that a repair needs (I42).
+    pub(crate) jumps: ClockJumps,
     /// Why the latest run of the retention has failed.
     pub(crate) retention_problem: Option<String>,
     /// The segment that the retention could not read at its latest attempt.
@@ -199,6 +201,17 @@ impl TrailWriter {
         audit: AuditOptions,
         now: Timestamp,
     ) -> io::Result<Self> {
+        Self::open_after(ClockJumps::default(), storage, limits, audit, now)
+    }
+
+    /// Like [`Self::open`], on a machine whose clock has made these `jumps`.
+    pub(crate) fn open_after(
+        jumps: ClockJumps,
+        storage: Arc<dyn TrailStorage>,
+        limits: TrailRetention,
+        audit: AuditOptions,
+        now: Timestamp,
+    ) -> io::Result<Self> {
         let mut writer = Self {
             storage,
             limits,
@@ -212,6 +225,7 @@ impl TrailWriter {
             pending: VecDeque::new(),
             bytes_until_retention: 0,
             last_retention: now,
+            jumps,
             retention_problem: None,
             unreadable: None,
             unsummarised: Vec::new(),
@@ -621,7 +635,8 @@ impl TrailWriter {
         });
         let (oldest, end) = firsts.min_by_key(|(_, end)| *end)?;
         // A replica whose clock is ahead must not delete the records of the others.
-        let age = oldest.writer.as_ref().map_or(now.since(end), |it| it.age);
+        let own_age = now.since(self.jumps.correct(end));
+        let age = oldest.writer.as_ref().map_or(own_age, |it| it.age);
         (age > self.limits.keep || total_length(catalog) > self.limits.max_bytes)
             .then(|| (oldest.clone(), end))
     }

@@ -9,6 +9,8 @@ mod two_way;
 
 use std::process::ExitCode;
 
+use bridge_core::Durability;
+use bridge_runtime::RouteSpec;
 use clap::Args;
 
 use self::connect::ConnectArgs;
@@ -104,5 +106,24 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
 /// What may be wrong, although the file cannot show it.
 fn notes(config: &bridge_service::Config) -> Vec<String> {
     let two_way = two_way::note(config).into_iter();
-    two_way.chain(power_cuts::notes(config)).collect()
+    let points = config.routes.iter().filter(|it| forgets_points(it));
+    let points = points.map(|route| {
+        format!(
+            "{}: `influx_line` has its state only in memory, because of replicas or of QoS 2 to a broker; so two readings \
+             with the same time can become one point, if a restart or another replica comes between them",
+            route.name
+        )
+    });
+    (two_way.chain(power_cuts::notes(config)).chain(points)).collect()
+}
+
+/// Whether `influx_line` gets readings with their own time, but no durable state.
+fn forgets_points(route: &RouteSpec) -> bool {
+    route.bindings.iter().any(|binding| {
+        let mut timed = route
+            .steps_of(binding)
+            .skip_while(|it| it.id.kind() != "time");
+        timed
+            .any(|it| it.id.kind() == "influx_line" && it.step.durability() == Durability::Volatile)
+    })
 }

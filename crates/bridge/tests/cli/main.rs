@@ -142,6 +142,10 @@ routes:
       ticker: { session: screen, add_prefix: ticker/, qos: 0 }
       live: { session: office, add_prefix: live/, catch_up: { order: live_first } }
       spare: { session: spare }
+  points:
+    from: { session: shop, topics: ['points/#'], qos: 2 }
+    steps: [time: .t, influx_line: { measurement: m, fields: '{v}' }]
+    bindings: { office: { session: office } }
   readings:
     from: { session: shop, topics: ['readings/#'], qos: 1 }
     bindings: { office: { session: office }, raised: { session: screen, qos: 2 } }
@@ -149,7 +153,7 @@ routes:
     );
     let said = said(&bridge(folder.path(), &["check"]));
     for line in [
-        "exactly once: orders/office",
+        "exactly once: orders/office, points/office",
         "at least once, because the session `screen` is ephemeral: orders/screen",
         "at least once, because the binding has a lower `qos`: orders/copy",
         "at most once, because the binding has a lower `qos`: orders/ticker",

@@ -37,6 +37,40 @@ tests:
         - ''
 "#;
 
+/// What `check` says about a route with this filter and these steps.
+fn checked(filter: &str, steps: &str) -> String {
+    let (start, _) = ALARMS.split_once("    steps:").unwrap();
+    let start = start.replace("sensors/#", filter);
+    let file =
+        format!("{start}    steps: [{steps}]\n    bindings: {{ up: {{ session: cloud }} }}\n");
+    said(&bridge(
+        folder_with(&file).path(),
+        &["check", "bridge.yaml"],
+    ))
+}
+
+#[test]
+fn check_advises_to_drop_the_duplicates_of_a_broker_on_the_same_machine() {
+    let advises = |steps| checked("a/#", steps).contains("`duplicates: drop`");
+    assert!(advises("time: .t, alarm: { raise: .hot }"));
+    assert!(!advises(
+        "time: .t, alarm: { raise: .hot, duplicates: drop }"
+    ));
+}
+
+#[test]
+fn check_says_where_readings_with_one_time_cannot_be_kept_apart() {
+    let steps = "time: .t, influx_line: { measurement: m, fields: '{v}' }";
+    let says_so = |filter| checked(filter, steps).contains("can become one point");
+    assert!(says_so("$share/group/a/#"));
+    assert!(!says_so("a/#"));
+    let with_qos_2 = checked(r#"a/#"], qos: 2, except: ["a/b"#, steps);
+    assert!(
+        with_qos_2.contains("can become one point") && with_qos_2.contains("exactly once"),
+        "{with_qos_2}"
+    );
+}
+
 #[test]
 fn check_runs_the_tests_of_the_file() {
     let output = bridge(folder_with(ALARMS).path(), &["check", "bridge.yaml"]);

@@ -2,7 +2,11 @@
 //! The tests replace only the addresses, and add a monitor.
 
 mod devices;
+#[cfg(all(feature = "kafka", target_os = "linux"))]
+mod flash;
 mod fleet;
+#[cfg(target_os = "linux")]
+mod gateway;
 mod meters;
 mod tables;
 

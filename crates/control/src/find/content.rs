@@ -17,8 +17,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bridge_core::{
-    Bytes, Message, Payload, Remembered, Step, StepArrivalKind, StepInput, StepOutput, StepState,
-    Timestamp,
+    ArrivalTime, Bytes, Message, Payload, Remembered, Step, StepArrivalKind, StepInput, StepOutput,
+    StepState, Timestamp,
 };
 use bridge_runtime::RouteSpec;
 use bridge_trail::{
@@ -98,7 +98,7 @@ impl ContentFilter {
         self.text.is_none() && self.condition.is_none()
     }
 
-    pub(super) fn matches(&self, message: &Message, received: Timestamp) -> bool {
+    pub(super) fn matches(&self, message: &Message, received: ArrivalTime) -> bool {
         self.has_text(message) && self.meets_condition(message, received)
     }
 
@@ -106,7 +106,7 @@ impl ContentFilter {
         self.text.as_ref().is_none_or(|text| text.matches(message))
     }
 
-    fn meets_condition(&self, message: &Message, received: Timestamp) -> bool {
+    fn meets_condition(&self, message: &Message, received: ArrivalTime) -> bool {
         let Some(condition) = &self.condition else {
             return true;
         };
@@ -145,15 +145,31 @@ impl StepState for NoState {
 // === impl MessageFilter ===
 
 impl MessageFilter {
+    /// Whether the filter selects all originals of its binding that have arrived in its period.
+    pub(crate) fn selects_only_by_time(&self) -> bool {
+        let which = &self.which;
+        which.topics.is_empty()
+            && which.ids.is_empty()
+            && which.key.is_none()
+            && which.digest.is_none()
+            && self.content.is_empty()
+    }
+
     /// The part of the filter that a scan of the archive checks. [`selects_original`] checks the rest.
     pub(crate) fn archive_query(&self) -> ArchiveQuery {
-        let last = self.which.ids.iter().map(|id| id.created_at()).max();
-        let after_last = last.map(|last| last.after(Duration::from_millis(1)));
+        let clock = self.which.clock.clone();
+        let times = self
+            .which
+            .ids
+            .iter()
+            .flat_map(|id| [id.created_at(), clock.arrival_of(*id).time]);
+        let after_last = times.max().map(|last| last.after(Duration::from_millis(1)));
         // An original has arrived before its dead letter was given up.
         let ends = [self.which.until, self.given_up.until, after_last];
         ArchiveQuery {
             since: self.which.begins(),
             until: ends.into_iter().flatten().min(),
+            clock,
             text: self.content.text.clone(),
             ..ArchiveQuery::default()
         }
@@ -178,7 +194,9 @@ pub(crate) fn selects_original<'a>(
         && which.topics.matches_either(&message.topic, None)
         && (which.key.is_none() || routes.into_iter().any(has_key))
         && (which.digest).is_none_or(|digest| digest == PayloadDigest::of(&message.payload))
-        && filter.content.meets_condition(message, original.received)
+        && filter
+            .content
+            .meets_condition(message, which.clock.arrival(original.id, original.received))
 }
 
 // === impl Control ===
@@ -243,6 +261,7 @@ impl Control {
                         ids: at.originals.clone(),
                         route: filter.which.route.clone(),
                         binding: filter.which.binding.clone(),
+                        clock: filter.which.clock.clone(),
                         ..TrailQuery::default()
                     },
                     content: ContentFilter::default(),

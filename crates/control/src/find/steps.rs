@@ -5,7 +5,7 @@
 
 use std::time::{Duration, Instant};
 
-use bridge_core::{BindingKey, Bytes, Message, StepId, StoredMessage};
+use bridge_core::{BindingKey, Bytes, ClockHistory, Durability, Message, StepId, StoredMessage};
 use bridge_runtime::{BindingSpec, RouteSpec, StepFailure, StepTrial};
 use bridge_trail::ArchivedMessage;
 use tokio::task::spawn_blocking;
@@ -62,11 +62,13 @@ impl Control {
                     bindings.map(move |(key, binding)| (key, route, binding))
                 });
                 let bindings = bindings.filter(|(key, ..)| which.matches_binding(key));
-                let preview = |(key, route, binding): (_, _, &BindingSpec)| {
+                let preview = |(key, route, binding): (_, &RouteSpec, &BindingSpec)| {
                     let mut preview = StepPreview::unknown(key);
                     if began.elapsed() < TIME_BUDGET {
-                        preview.is_exact = !shared.runtime.has_durable_steps(&binding.queue_key);
-                        preview.run(route, binding, original);
+                        let mut states = route.steps_of(binding).map(|it| it.step.durability());
+                        preview.is_exact = states
+                            .all(|it| matches!(it, Durability::Volatile | Durability::Optional));
+                        preview.run(route, binding, original, &which.clock);
                         preview.fit_into(&mut room);
                     }
                     preview
@@ -93,9 +95,16 @@ impl StepPreview {
     }
 
     /// Runs the first step, then the first two, and so on, to see which ones make a difference.
-    fn run(&mut self, route: &RouteSpec, binding: &BindingSpec, original: &ArchivedMessage) {
+    fn run(
+        &mut self,
+        route: &RouteSpec,
+        binding: &BindingSpec,
+        original: &ArchivedMessage,
+        clock: &ClockHistory,
+    ) {
         let (id, source) = (original.id, route.source.clone());
-        let stored = StoredMessage::new(id, source, original.received, original.message.clone());
+        let received = clock.arrival(id, original.received).time;
+        let stored = StoredMessage::new(id, source, received, original.message.clone());
         let mut before = vec![original.message.clone()];
         for (index, step) in route.steps_of(binding).enumerate() {
             let mut after: Vec<Message> = Vec::new();

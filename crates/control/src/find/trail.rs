@@ -3,7 +3,7 @@
 use std::io;
 use std::time::{Duration, Instant};
 
-use bridge_core::Timestamp;
+use bridge_core::{ClockHistory, Timestamp};
 use bridge_trail::{
     PayloadDigest, SearchResult, Trail, TrailGap, TrailPosition, TrailQuery, TrailRecord,
 };
@@ -172,7 +172,7 @@ impl ControlShared {
         record: TrailRecord,
         trail: &mut TrailState,
     ) -> Result<Option<FoundMessage>, ControlError> {
-        let (entry, mut found) = (record.entry, left(record));
+        let (entry, mut found) = (record.entry, left(record, &filter.which.clock));
         let Some((seq, binding)) = entry.zip(found.binding.clone()) else {
             return Ok((!filter.names_entries()).then_some(found));
         };
@@ -220,14 +220,14 @@ impl ControlShared {
     }
 }
 
-fn left(record: TrailRecord) -> FoundMessage {
+fn left(record: TrailRecord, clock: &ClockHistory) -> FoundMessage {
     let entry = record.message_path.binding.clone().zip(record.entry);
     FoundMessage {
         id: record.id,
         cause: record.cause,
         original: record.original.filter(|_| !record.is_emitted()),
         is_resent: record.is_resent,
-        received: record.received(),
+        received: clock.arrival(record.id, record.received()).time,
         binding: record.message_path.binding,
         session: record.message_path.session,
         topic: record.message_path.topic,
@@ -236,7 +236,7 @@ fn left(record: TrailRecord) -> FoundMessage {
         size: record.size,
         digest: Some(record.digest).filter(|it| *it != PayloadDigest::default()),
         place: MessageLocation::Left {
-            ended: record.ended,
+            ended: clock.arrival(record.id, record.ended).time,
             took: record.took,
             outcome: record.outcome,
             digest: record.digest,

@@ -224,10 +224,7 @@ impl JobWorker {
             }
             let change = match self.kind {
                 JobKind::Delete => DeadLetterAction::Delete { exists: true },
-                JobKind::Redrive => DeadLetterAction::Redrive {
-                    message_id: self.shared.new_id(),
-                    facts: Some(*facts),
-                },
+                JobKind::Redrive => DeadLetterAction::redrive(self.shared.new_id(), Some(*facts)),
             };
             watched.push(match (change, &binding) {
                 (DeadLetterAction::Redrive { message_id, .. }, Some(binding)) => {

@@ -92,7 +92,7 @@ pub(crate) async fn list(
         let originals = archive.originals.clone();
         previews = app.control.preview_steps(&filter, originals).await?;
     }
-    let mut page = MessagePage::of(page, hints);
+    let mut page = MessagePage::of(page, hints, &filter.which.clock);
     for (original, previews) in page.originals.iter_mut().zip(previews) {
         original.bindings = previews.into_iter().map(Into::into).collect();
     }

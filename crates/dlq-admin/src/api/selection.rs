@@ -123,6 +123,7 @@ impl MessageQuery {
                 binding: read("binding", self.binding.as_ref(), name)?,
                 since,
                 until,
+                clock: control.clock_history(),
                 ..TrailQuery::default()
             },
             state,
@@ -149,7 +150,7 @@ impl MessageQuery {
             ..
         } = self.validate(now, control)?;
         require_dead_letters(state)?;
-        let rest = Self {
+        let mut rest = Self {
             topic: None,
             contains: None,
             route: None,
@@ -161,6 +162,16 @@ impl MessageQuery {
             message_id: None,
             ..self.clone()
         };
+        let (mut since, mut until) = (
+            which.since.or(given_up.since),
+            which.until.or(given_up.until),
+        );
+        // A store knows no correction of the clock, so a search has to check the times.
+        if which.clock.has_corrections() && since.or(until).is_some() {
+            (since, until) = (None, None);
+            (rest.since, rest.until) = (self.since.clone(), self.until.clone());
+            rest.state = Some("dead_letter".to_owned());
+        }
         let search = DeadLetterSearch {
             filter: rest.validate(now, control)?,
             about: rest.terms(),
@@ -170,8 +181,8 @@ impl MessageQuery {
             binding: which.binding,
             reason: given_up.reason,
             topics: which.topics,
-            since: which.since.or(given_up.since),
-            until: which.until.or(given_up.until),
+            since,
+            until,
             message_id: self.exact_id()?,
             search: (rest != Self::default()).then(|| Box::new(search)),
         })

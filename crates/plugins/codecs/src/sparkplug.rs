@@ -175,7 +175,7 @@ impl<'a> SparkplugTopic<'a> {
         let birth = session.birth(self.device, state).filter(|_| !is_birth);
         // An earlier message may be from the time of another birth.
         let is_its_birth = birth.as_ref().is_some_and(|birth| match input.arrival {
-            StepArrivalKind::Redriven => birth.received < input.received,
+            StepArrivalKind::Redriven => birth.received < input.received.ordered,
             _ => !is_repeat || birth.timestamp < parsed.timestamp.unwrap_or(0),
         });
         let mut reader = MetricReader::new(
@@ -195,7 +195,7 @@ impl<'a> SparkplugTopic<'a> {
             .and_then(|it| it.value.as_u64());
         let mut dead = Vec::new();
         if let Some(declarations) = reader.into_declarations().filter(|_| !is_repeat) {
-            let times = (input.received, session.latest());
+            let times = (input.received.ordered, session.latest());
             let birth = Birth::new(session.epoch(), times, &declarations);
             session.add_birth(self.device, &birth, bd_seq, state)?;
         } else if self.kind.ends_with("DEATH") {

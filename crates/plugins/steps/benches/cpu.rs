@@ -47,7 +47,7 @@ fn main() -> BenchResult<()> {
         let input = StepInput {
             topic: &topic,
             headers: &UserProperties::default(),
-            received: Timestamp::from_millis(0),
+            received: Timestamp::from_millis(0).into(),
             arrival: StepArrivalKind::First,
             payload: &Payload::new(black_box(bytes.clone())),
             is_revision: false,

@@ -39,7 +39,6 @@ use self::series::{Series, SeriesContext};
 use crate::failure::Failure;
 use crate::jq::{Program, type_name};
 use crate::key::{StateKey, compile};
-use crate::own_time::is_from_the_future;
 use crate::{guard, json};
 
 /// The default of `lateness` is at most this.
@@ -226,11 +225,13 @@ impl Aggregate {
         input: &StepInput<'_>,
         cx: &mut SeriesContext<'_>,
     ) -> Result<(usize, EventTime), AddError> {
-        let (mut time, step) = (input.time(), cx.step);
+        let (step, is_doubted) = (cx.step, input.received.is_clock_behind());
+        let estimate = input.received.estimate.filter(|_| !input.has_own_time());
+        let mut time = estimate.map_or(input.time(), EventTime::from);
         // The counts of readings without a time of their own are in the order of their arrival, also if the clock of
         // the bridge was set back.
         if let Some(next) = series.next_count_time().filter(|_| !input.has_own_time())
-            && next.since(time) <= step.forget_after
+            && (is_doubted || next.since(time) <= step.forget_after)
         {
             time = time.max(next);
         }
@@ -238,10 +239,10 @@ impl Aggregate {
             Err(AddError::Late) => {}
             found => return Ok((found?, time)),
         }
-        let is_far = series.watermark.since(input.received.into()) > step.forget_after;
-        if is_from_the_future(series.watermark, input) && (input.has_own_time() || is_far) {
+        let is_far = series.watermark.since(time) > step.forget_after;
+        if series.watermark > input.latest_plausible() && (input.has_own_time() || is_far) {
             // The clocks were ahead. Otherwise all readings would be too late until they have caught up.
-            std::mem::take(series).flush(true, cx)?;
+            series.restart(step.within(time), cx)?;
         } else if !input.has_own_time() {
             // The clock of the bridge was set back, which must cost no reading (I42).
             time = series.latest();
@@ -342,7 +343,10 @@ impl Step for Aggregate {
         };
         // Limit the time to the arrival. Otherwise readings from a clock that is ahead would
         // make correct readings count as late.
-        let newest = self.within(time).min(input.received.into());
+        let newest = match input.received.estimate {
+            Some(_) => self.within(time),
+            None => self.within(time).min(input.received.time.into()),
+        };
         let change = series.advance((index, time), (newest, input.has_own_time()), cx)?;
         durable.save(&key, series.encode(), Some(self.timer_of(&series)))?;
         for (count, fault) in [
@@ -362,6 +366,10 @@ impl Step for Aggregate {
 
     fn revises_results(&self) -> bool {
         true
+    }
+
+    fn outputs_arrival(&self, input: &StepInput<'_>) -> bool {
+        !input.has_own_time()
     }
 
     fn state_name(&self) -> &str {

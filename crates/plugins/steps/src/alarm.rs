@@ -24,7 +24,6 @@ use serde::Deserialize;
 
 use crate::jq::Program;
 use crate::key::StateKey;
-use crate::own_time::is_from_the_future;
 use crate::{DuplicatePolicy, guard, json};
 
 /// The first byte of a key of the state.
@@ -152,7 +151,7 @@ impl Alarm {
             Some(timer) => state.save(&key.0, Bytes::new(), Some(timer))?,
             None => state.delete(&key.0),
         }
-        Ok(is_silent.then(|| key.emit(2, input.received.into(), &reading(input), state)))
+        Ok(is_silent.then(|| key.emit(2, input.received.ordered.into(), &reading(input), state)))
     }
 
     /// Returns the id of the change that the reading has caused.
@@ -165,7 +164,8 @@ impl Alarm {
     ) -> Result<Option<MessageId>, StepError> {
         let (mut alarm, time) = (ConditionAlarm::load(key, state), input.time());
         let raises = guard::run(input, || raise.holds(input))?;
-        if is_from_the_future(alarm.newest, input) {
+        // The clocks were ahead. Otherwise no reading could clear the alarm until they have caught up.
+        if alarm.newest > input.latest_plausible() {
             (alarm.newest, alarm.changed) = (EventTime::default(), alarm.changed.min(time));
         }
         let is_newest = match input.arrival {
@@ -182,6 +182,10 @@ impl Alarm {
             StepArrivalKind::First | StepArrivalKind::Unmarked
         );
         let is_in_doubt = !is_new && !input.has_own_time();
+        // Without an own time, only the timer ends `for`. The clock of the bridge may have been set meanwhile.
+        if raises && !input.has_own_time() && !alarm.is_raised() && alarm.pending.is_some() {
+            return Ok(None);
+        }
         // Apply a pending change first. A pending all-clear is due when a new reading shows that
         // the redelivery has ended. A pending alarm is due when the reading's own time shows that
         // `for` has passed, as in a backlog.
@@ -214,7 +218,11 @@ impl Alarm {
             alarm.newest = alarm.newest.max(time);
         }
         alarm.pending.take_if(|_| !wants_change);
-        let arrival = EventTime::from(input.received);
+        let arrival = EventTime::from(input.received.time);
+        // The clock of the bridge may have been set back.
+        alarm.pending_until = alarm
+            .pending_until
+            .min(arrival.after(self.delay.max(delay)));
         if wants_change && sets_deadline {
             let first = || (time.after(delay), reading(input));
             let (due, _) = alarm.pending.get_or_insert_with(first);
@@ -361,7 +369,12 @@ impl ConditionAlarm {
     ) -> Option<MessageId> {
         let (due, reading) = self.pending.take_if(|(due, _)| *due <= time)?;
         // A destination may sort the changes by their times, so these never fall.
-        (self.count, self.changed) = (self.count + 1, self.changed.max(due));
+        let changed = if due < self.changed {
+            self.changed.after(Duration::from_millis(1))
+        } else {
+            due
+        };
+        (self.count, self.changed) = (self.count + 1, changed);
         Some(key.emit(self.count, self.changed, &reading, state))
     }
 

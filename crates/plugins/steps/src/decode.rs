@@ -264,7 +264,7 @@ impl Step for SparkplugRebirth {
         }
         state.remember(node.as_bytes(), Bytes::new());
         Ok(StepOutput::Replace(vec![Payload::new(rebirth_request(
-            input.received,
+            input.received.time,
         ))]))
     }
 

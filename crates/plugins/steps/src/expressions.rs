@@ -68,6 +68,10 @@ impl Transform {
 }
 
 impl Step for Transform {
+    fn outputs_arrival(&self, input: &StepInput<'_>) -> bool {
+        self.0.reads_arrival(input)
+    }
+
     fn apply(&self, input: &StepInput<'_>, _: &mut dyn StepState) -> Result<StepOutput, StepError> {
         guard::run(input, || replace([self.0.output(input)]))
     }
@@ -84,6 +88,10 @@ impl Split {
 }
 
 impl Step for Split {
+    fn outputs_arrival(&self, input: &StepInput<'_>) -> bool {
+        self.0.reads_arrival(input)
+    }
+
     fn splits(&self) -> bool {
         true
     }
@@ -119,7 +127,7 @@ impl Query {
         let input = StepInput {
             topic,
             headers: &UserProperties::default(),
-            received: Timestamp::default(),
+            received: Timestamp::default().into(),
             arrival: StepArrivalKind::First,
             is_revision: false,
             work_left: &Cell::new(work_budget(document.len())),

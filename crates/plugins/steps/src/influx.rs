@@ -1,16 +1,22 @@
 //! The step `influx_line`, which writes the line protocol of InfluxDB.
 
+mod recent;
+
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use bridge_config::types::Expression;
 use bridge_core::{
-    InvalidStep, Payload, Step, StepArrivalKind, StepError, StepInput, StepOutput, StepState,
+    Durability, DurableState, InvalidStep, Payload, Step, StepArrivalKind, StepError, StepInput,
+    StepOutput, StepState, Timestamp,
 };
+use bytes::Bytes;
 use jaq_json::Val;
 use jaq_std::ValT as _;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use self::recent::RecentPoints;
 use crate::failure::{Failure, MAX_BYTES};
 use crate::jq::{MAX_EXACT, Program, sorted_fields, type_name};
 use crate::key::{compile, compile_field};
@@ -62,8 +68,8 @@ struct PointLine {
     identity: Vec<u8>,
 }
 
-/// How many different points with one time are told apart from their repeats.
-const MAX_DIGESTS: usize = 16;
+/// A series is forgotten when it has had no point for this long.
+const FORGET_AFTER: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
 impl InfluxLine {
     /// # Errors
@@ -194,46 +200,49 @@ impl InfluxLine {
                 .finalize();
             u64::from_le_bytes(digest.as_bytes().first_chunk().copied().unwrap_or_default())
         });
-        // The first time of the latest readings, their number, and their digests.
-        let known = state
-            .recall(&point.identity)
-            .map(|it| it.value)
-            .unwrap_or_default();
-        let known: Vec<_> = known
-            .as_chunks()
-            .0
-            .iter()
-            .copied()
-            .map(u64::from_le_bytes)
-            .collect();
-        let (first, count, digests) = match known.as_slice() {
-            [first, count, digests @ ..] if (*first..first + count).contains(&time) => {
-                (*first, *count, digests)
-            }
-            _ => (time, 0, &[][..]),
-        };
-        // A new reading is a repeat only if it equals the latest one. If it equals an earlier one,
-        // the value has changed back.
-        let is_last = |at: &usize| *at as u64 + 1 == count;
-        let equal = digests.iter().rposition(|it| Some(*it) == digest);
-        if let Some(at) = equal.filter(|at| input.arrival != StepArrivalKind::First || is_last(at))
-        {
-            return Ok(first + at as u64);
+        let series = blake3::hash(&point.identity);
+        let (series, _) = series.as_bytes().split_at(16);
+        let saved = state
+            .durable()
+            .ok()
+            .filter(|_| input.has_own_time())
+            .and_then(|it| it.load(series));
+        let known = saved.or_else(|| Some(state.recall(series)?.value));
+        let mut recent = RecentPoints::decode(&known.unwrap_or_default());
+        let may_be_repeat = input.arrival != StepArrivalKind::First;
+        // This is only in memory, because a redelivery begins anew after a restart.
+        let repeat_key = [series, b"repeat"].concat();
+        let remembered = state.recall(&repeat_key);
+        let last_repeat =
+            remembered.and_then(|it| it.value.first_chunk().copied().map(u64::from_le_bytes));
+        let is_repeated = input.arrival == StepArrivalKind::Repeated;
+        let written = recent.place(
+            time,
+            digest,
+            may_be_repeat,
+            last_repeat.filter(|_| is_repeated),
+        );
+        if is_repeated {
+            state.remember(&repeat_key, written.to_le_bytes().to_vec().into());
+        } else if last_repeat.is_some() {
+            state.remember(&repeat_key, Bytes::new());
         }
-        if count > 0 && matches!(self.precision, TimeUnit::S | TimeUnit::Ms) {
+        if written != time && matches!(self.precision, TimeUnit::S | TimeUnit::Ms) {
             return Err(Failure::Influx(
                 "it would overwrite the reading before it, which has the same series and time; use the `precision` ns",
             ));
         }
-        let digests = digests.iter().copied().chain([digest.unwrap_or_default()]);
-        let numbers = [first, count + 1]
-            .into_iter()
-            .chain(digests.take(MAX_DIGESTS));
-        state.remember(
-            &point.identity,
-            numbers.flat_map(u64::to_le_bytes).collect(),
-        );
-        Ok(first + count)
+        // A time of arrival does not come again after a restart, so it is not worth a write.
+        let durable = state.durable().ok().filter(|_| input.has_own_time());
+        let is_saved = durable.is_some_and(|durable| {
+            let saved = durable.save(series, recent.encode(), Some(FORGET_AFTER));
+            // Without room, the older record must not hide the one in memory.
+            saved.inspect_err(|_| durable.delete(series)).is_ok()
+        });
+        if !is_saved {
+            state.remember(series, recent.encode());
+        }
+        Ok(written)
     }
 }
 
@@ -250,6 +259,24 @@ impl Step for InfluxLine {
         Ok(StepOutput::Replace(vec![Payload::new(
             line.into_boxed_slice(),
         )]))
+    }
+
+    fn durability(&self) -> Durability {
+        Durability::Optional
+    }
+
+    fn outputs_arrival(&self, input: &StepInput<'_>) -> bool {
+        !input.has_own_time()
+    }
+
+    fn on_timer(
+        &self,
+        key: &[u8],
+        _: Timestamp,
+        state: &mut dyn DurableState,
+    ) -> Result<(), StepError> {
+        state.delete(key);
+        Ok(())
     }
 }
 

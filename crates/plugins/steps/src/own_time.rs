@@ -199,11 +199,12 @@ impl OwnTime {
 /// When summer time ends, a local time has two meanings. This chooses the one that keeps the times
 /// of the device rising. `history` has the times of its last two readings, the latest one first,
 /// and then the arrival of the latest one.
-fn choose([earlier, later]: [i128; 2], arrival: i128, history: Option<[i128; 3]>) -> i128 {
-    let (shift, is_possible) = (
-        later - earlier,
-        later <= arrival + EventTime::MAX_AHEAD.as_nanos().cast_signed(),
-    );
+fn choose(
+    [earlier, later]: [i128; 2],
+    [arrival, latest_plausible]: [i128; 2],
+    history: Option<[i128; 3]>,
+) -> i128 {
+    let (shift, is_possible) = (later - earlier, later <= latest_plausible);
     let is_live = |time: i128, arrival: i128| (time - arrival).abs() <= LIVE_NANOS;
     let is_later = match history {
         Some([last, _, arrived]) if is_live(last, arrived) && is_live(later, arrival) => true,
@@ -236,8 +237,8 @@ impl Step for OwnTime {
         input: &StepInput<'_>,
         state: &mut dyn StepState,
     ) -> Result<StepOutput, StepError> {
-        let arrival = EventTime::from(input.received);
-        let plausible = arrival.before(self.max_age)..=arrival.after(EventTime::MAX_AHEAD);
+        let arrival = EventTime::from(input.received.time);
+        let plausible = arrival.before(self.max_age)..=input.latest_plausible();
         let checked = |nanos: i128| {
             let time = u64::try_from(nanos).ok().map(EventTime::from_nanos);
             time.filter(|time| plausible.contains(time))
@@ -251,7 +252,8 @@ impl Step for OwnTime {
                     Some(times.map(u64::from_le_bytes))
                 });
                 let wide = history.map(|times| times.map(i128::from));
-                let time = checked(choose([earlier, later], arrival.as_nanos().into(), wide));
+                let limits = [arrival, *plausible.end()].map(|it| it.as_nanos().into());
+                let time = checked(choose([earlier, later], limits, wide));
                 if let Some(nanos) = time.map(EventTime::as_nanos) {
                     let before = history.map_or(nanos, |[last, ..]| last);
                     let times = [nanos, before, arrival.as_nanos()];
@@ -276,9 +278,4 @@ impl Step for OwnTime {
             ))),
         }
     }
-}
-
-/// Whether `time` was saved before the clock of the bridge was set back. It must not make readings late then.
-pub(crate) fn is_from_the_future(time: EventTime, input: &StepInput<'_>) -> bool {
-    time > EventTime::from(input.received).after(EventTime::MAX_AHEAD)
 }

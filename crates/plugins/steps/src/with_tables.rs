@@ -85,6 +85,10 @@ impl Step for StepWithTables {
         self.step.revises_results()
     }
 
+    fn outputs_arrival(&self, input: &StepInput<'_>) -> bool {
+        self.step.outputs_arrival(input)
+    }
+
     fn state_name(&self) -> &str {
         self.step.state_name()
     }

@@ -38,6 +38,12 @@ pub(crate) fn upsert(settings: &PluginSettings) -> Option<&Upsert> {
     settings.get::<PostgresBinding>()?.upsert.as_ref()
 }
 
+/// The parameter of the column `upsert.newest`. A column of the key names a row, and decides no order.
+pub(crate) fn ordering_parameter(settings: &PluginSettings) -> Option<String> {
+    let Upsert { key, newest } = upsert(settings)?;
+    (!key.contains(newest)).then(|| format!("{COLUMN_PREFIX}{newest}"))
+}
+
 /// The column that identifies a message, if the binding with these `settings` has one.
 pub(crate) fn id_column(settings: &PluginSettings) -> Option<&str> {
     let binding = settings

@@ -82,7 +82,7 @@ impl RunningBinding {
         let usage = store.usage(&config.spec.queue_key);
         config.metrics.set_carried_over(&usage);
         let mut time = AgeTracker::new(ClockReading::of(&*clock));
-        time.inherit(clock.jumps());
+        time.inherit(clock.history().jumps());
         Self {
             key: RwLock::new(config.key.clone()),
             queue_key: config.spec.queue_key.clone(),
@@ -133,7 +133,7 @@ impl RunningBinding {
     pub(crate) fn lane(&self) -> MutexGuard<'_, Lane> {
         let now = ClockReading::of(&*self.clock);
         let mut lane = self.lock();
-        lane.advance_time(now, || self.clock.jumps());
+        lane.advance_time(now, || self.clock.history().jumps());
         lane
     }
 
@@ -219,7 +219,7 @@ pub(crate) fn dispatch(
         // The intake reads the clock once for several messages. A worker on another thread may have
         // given the lane a later time since, and the lane's time must not go back.
         if now.monotonic >= lane.now() && now != lane.time().now() {
-            lane.advance_time(now, || binding.clock.jumps());
+            lane.advance_time(now, || binding.clock.history().jumps());
         }
         let (handle, is_stored) = lane.arrive(message, token, &|| binding.usage());
         if is_stored {

@@ -100,7 +100,7 @@ impl Intake {
                 self.metrics.received.inc_by(bindings.is_empty().into());
                 let message = delivery.message.clone();
                 let stored = Arc::new(StoredMessage {
-                    id: self.ids.next(delivery.received),
+                    id: self.new_id(delivery.received),
                     cause: None,
                     original: None,
                     exchange: None,

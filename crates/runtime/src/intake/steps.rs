@@ -207,9 +207,16 @@ impl Intake {
         debt: &mut StepDebt,
     ) -> Vec<EmittedResult> {
         let began = self.clock.monotonic();
-        let mut pass = StepPass::new(stored, &self.memory.steps, began, kind);
+        let clock = self.clock.history();
+        let mut received = clock.arrival(stored.id, stored.received);
+        if stored.emitted_by().is_some() {
+            // The id of a result names no period of the clock.
+            received.estimate = clock.now().and_then(|now| now.estimate);
+        }
+        let mut pass = StepPass::new((stored, received), &self.memory.steps, began, kind);
         pass.state.recognise(&stored.message);
-        let new_id = || self.ids.next(stored.arrived());
+        let new_id =
+            || (self.ids.next(stored.arrived())).with_clock_period(stored.id.clock_period());
         let all: Vec<_> = bindings.iter().map(|it| routes.steps_of(it)).collect();
         // Bindings with the same results share their messages, and so their records (I09).
         let mut groups: Vec<(StepRun, Vec<Arc<RunningBinding>>)> = Vec::new();
@@ -219,6 +226,11 @@ impl Intake {
                 Some(steps) => pass.run(steps, !is_requested && has_whole_route(&all, steps)),
                 None => pass.unchanged.clone(),
             };
+            if run.relies_on_clock {
+                clock.note_use(stored.id, &binding.key());
+            } else if let Some(lead) = run.doubted_lead {
+                clock.note_lead(stored.id, &binding.key(), lead);
+            }
             if self.taps.are_open() && run.original.is_some() {
                 let event = TapEventKind::BeforeSteps;
                 binding

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use bridge_core::{SourceState, SourceWindow};
+use bridge_core::{SourceState, SourceWindow, Timestamp};
 use tokio::time::sleep;
 
 use super::Intake;
@@ -114,7 +114,7 @@ impl Intake {
 
     /// Ends some keys of the steps that get no more messages. Returns whether there were any.
     fn end_retired_steps(&self, debt: &mut StepDebt) -> bool {
-        let (routes, now) = (self.router.routes(), self.clock.wall());
+        let (routes, now) = (self.router.routes(), self.ordered_now());
         let _lock = self.memory.steps.state_lock.lock();
         let mut all = routes.with_ends();
         let emitted =
@@ -122,6 +122,11 @@ impl Intake {
         emitted
             .map(|emitted| self.dispatch_results(&routes, emitted, debt))
             .is_some()
+    }
+
+    /// The time for a result. It is not before that of an earlier result, also if the clock is behind (I42).
+    fn ordered_now(&self) -> Timestamp {
+        self.clock.history().ordered(self.clock.wall())
     }
 
     fn send_unsent_results(&self, debt: &mut StepDebt) {
@@ -181,7 +186,7 @@ impl Intake {
     }
 
     fn run_expired_timers(&self, debt: &mut StepDebt) {
-        let (routes, now) = (self.router.routes(), self.clock.wall());
+        let (routes, now) = (self.router.routes(), self.ordered_now());
         let _lock = self.memory.steps.state_lock.lock();
         for steps in routes.with_timers() {
             // A timer may have been started just before a tick.

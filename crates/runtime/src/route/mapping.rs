@@ -4,9 +4,9 @@
 use std::num::NonZeroU8;
 
 use bridge_core::{
-    ConnectionLimits, Envelope, Expiry, Message, MessageStage, Name, OrderBy, Outgoing, QoS,
-    Reason, Refusal, RenderError, StoredMessage, TemplateContext, Timestamp, Topic, UserProperties,
-    mqtt_header,
+    ArrivalTime, ConnectionLimits, Envelope, Expiry, Message, MessageStage, Name, OrderBy,
+    Outgoing, QoS, Reason, Refusal, RenderError, StoredMessage, TemplateContext, Timestamp, Topic,
+    UserProperties, mqtt_header,
 };
 
 use crate::BindingSpec;
@@ -37,7 +37,7 @@ impl MappingError {
 /// The message that `binding` publishes for `stored` at `now`, to a broker with `limits`.
 /// `topic` is the result of [`topic`].
 pub(crate) fn outgoing(
-    stored: &StoredMessage,
+    (stored, received): (&StoredMessage, ArrivalTime),
     topic: Option<Topic>,
     route: &Name,
     binding: &BindingSpec,
@@ -66,7 +66,7 @@ pub(crate) fn outgoing(
             mapped.as_str().clone_into(original);
         }
     }
-    let context = TemplateContext::of(stored, route);
+    let context = TemplateContext::of(stored, route).received_at(received.time);
     let topic = topic.map_or_else(|| binding.topic.render_topic(&context), Ok);
     let topic = topic.map_err(|error| {
         let detail = match error {
@@ -106,7 +106,11 @@ pub(crate) fn outgoing(
     }
     let mut parameters = Vec::with_capacity(envelope.parameters.len());
     for (name, template) in &envelope.parameters {
-        let value = template.value(&context);
+        let value = if envelope.ordering_parameter.as_ref() == Some(name) {
+            template.value(&context.received_at(received.for_comparison()))
+        } else {
+            template.value(&context)
+        };
         let value = value.map_err(|error| MappingError::template(name, error))?;
         parameters.push((name.clone(), value));
     }
@@ -276,7 +280,7 @@ mod tests {
         let now = Timestamp::from_millis(1_000_000 + waited_ms);
         let route = Name::parse("telemetry").unwrap();
         outgoing(
-            stored,
+            (stored, stored.received.into()),
             binding.destination_topic(stored, &route),
             &route,
             binding,

@@ -7,12 +7,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use bridge_core::{BindingKey, MemoryState, Name, Sink, Source, process_task};
+use bridge_core::{BindingKey, Durability, MemoryState, Name, Sink, Source, process_task};
 use tokio::sync::Notify;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::{Runtime, RuntimeStartError};
-use crate::RouteSpec;
 use crate::delivery::binding::RunningBinding;
 use crate::delivery::lane::LaneConfig;
 use crate::delivery::worker;
@@ -20,6 +19,7 @@ use crate::reconcile::restore::{RestoreRecord, Restorer, SaveIntervalRepair};
 use crate::reconcile::retirement;
 use crate::steps::{BindingSteps, RouteState, RouteSteps, StateWriter};
 use crate::topology::Topology;
+use crate::{DurableStep, RouteSpec};
 
 /// The source sessions.
 type Sources = BTreeMap<Name, Arc<dyn Source>>;
@@ -101,6 +101,7 @@ impl Runtime {
                         annotate: self.annotate,
                         memory: self.store.memory.clone(),
                         exchanges: self.store.exchanges.clone(),
+                        clock: self.handle.clock.history().clone(),
                     };
                     let binding =
                         self.binding(running.remove(&spec.queue_key), Arc::new(config), sink);
@@ -110,6 +111,17 @@ impl Runtime {
         }
         topology.routes = routes;
         self.route_sources(&mut topology, sources);
+        for (route, state) in &before.states {
+            let is_kept = topology
+                .states
+                .iter()
+                .any(|(_, it)| it.queue == state.queue);
+            let is_optional = |it: &DurableStep| it.spec.step.durability() == Durability::Optional;
+            // Nobody needs to be asked about such a state, so it must not stay behind as an orphaned queue.
+            if !is_kept && route.durable_steps().iter().all(is_optional) {
+                state.set_steps(route, &[]);
+            }
+        }
         self.state_writers
             .retain(|queue, _| topology.states.iter().any(|(_, it)| it.queue == *queue));
         for binding in running.into_values().filter(|it| !it.has_ended()) {

@@ -106,6 +106,7 @@ impl OfflineRuntime {
                     taps: Taps::default(),
                     events: crate::EventHub::default(),
                     annotate: None,
+                    clock: clock.history().clone(),
                     memory: store.memory.clone(),
                     // No session can finish an exchange here.
                     exchanges: Arc::default(),

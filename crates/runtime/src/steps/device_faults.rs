@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use bridge_core::DeviceFault;
+use bridge_core::{ClockHistory, DeviceFault, MessageId};
 use parking_lot::Mutex;
 
 use crate::telemetry::condition::RECENT;
@@ -19,17 +19,17 @@ pub(crate) struct DeviceFaults(Mutex<BTreeMap<DeviceFault, FaultReports>>);
 #[derive(Debug, Default)]
 struct FaultReports {
     count: u64,
-    /// The monotonic time of the latest report for each device.
-    devices: BTreeMap<String, Duration>,
+    /// The message and the monotonic time of the latest report for each device.
+    devices: BTreeMap<String, (MessageId, Duration)>,
 }
 
 impl DeviceFaults {
-    pub(super) fn add(&self, fault: DeviceFault, device: &str, now: Duration) {
+    pub(super) fn add(&self, fault: DeviceFault, device: &str, report: (MessageId, Duration)) {
         let (mut all, device) = (self.0.lock(), format!("{device:.100}"));
         let FaultReports { count, devices } = all.entry(fault).or_default();
         *count += 1;
         if devices.len() < MAX_DEVICES || devices.contains_key(&device) {
-            devices.insert(device, now);
+            devices.insert(device, report);
         }
     }
 
@@ -39,8 +39,17 @@ impl DeviceFaults {
         devices.cloned().collect()
     }
 
-    pub(crate) fn symptoms(&self, route: &RouteSpec, now: Duration) -> Vec<Symptom> {
+    pub(crate) fn symptoms(
+        &self,
+        route: &RouteSpec,
+        now: Duration,
+        clock: &ClockHistory,
+    ) -> Vec<Symptom> {
         let mut all = self.0.lock();
+        if let Some(FaultReports { devices, .. }) = all.get_mut(&DeviceFault::WrongClock) {
+            // These devices were compared with a wrong clock of the bridge.
+            devices.retain(|_, (id, _)| !clock.arrival_of(*id).is_corrected);
+        }
         let symptoms = all
             .iter_mut()
             .map(|(fault, it)| it.symptom(*fault, route, now));
@@ -51,7 +60,7 @@ impl DeviceFaults {
 impl FaultReports {
     fn symptom(&mut self, fault: DeviceFault, route: &RouteSpec, now: Duration) -> Option<Symptom> {
         let devices = &mut self.devices;
-        devices.retain(|_, at| now.saturating_sub(*at) <= RECENT);
+        devices.retain(|_, (_, at)| now.saturating_sub(*at) <= RECENT);
         let named: Vec<_> = devices.keys().take(NAMED).map(String::as_str).collect();
         let more = match devices.len() - named.len() {
             0 => String::new(),

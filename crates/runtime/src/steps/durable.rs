@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use bridge_core::quantity::show_size;
 use bridge_core::{
-    Acknowledge, BindingKey, Bytes, DurableState, EventTime, MessageId, Name, Payload, RaisedAlarm,
-    Receipt, ResultBasis, StepArrivalKind, StepError, Topic,
+    Acknowledge, BindingKey, Bytes, Durability, DurableState, EventTime, MessageId, Name, Payload,
+    RaisedAlarm, Receipt, ResultBasis, StepArrivalKind, StepError, Topic,
 };
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
@@ -59,6 +59,8 @@ pub(crate) struct RouteState {
     pub(crate) orphaned: AtomicU64,
     /// How many messages have failed because the budget had no room for their state.
     pub(crate) refused: AtomicU64,
+    /// Whether the log has said that an optional state has found no room.
+    has_logged_no_room: AtomicBool,
     /// When the latest result was emitted, in milliseconds since 1970.
     pub(super) latest_result: AtomicU64,
     /// Whether the table has been loaded from the store. Messages have to wait until then.
@@ -106,6 +108,8 @@ pub(super) struct StateTransaction {
     changes: BTreeMap<TableKey, Option<(SavedValue, Option<Duration>)>>,
     /// How many more bytes the changes may take.
     room: u64,
+    /// Whether the message fails if there is no room.
+    is_needed: bool,
     emitted: Vec<Emission>,
 }
 
@@ -131,6 +135,7 @@ impl RouteState {
             results: Mutex::default(),
             orphaned: AtomicU64::default(),
             refused: AtomicU64::default(),
+            has_logged_no_room: AtomicBool::default(),
             latest_result: AtomicU64::default(),
             steps: Mutex::default(),
             is_loaded: watch::Sender::default(),
@@ -192,7 +197,7 @@ impl RouteState {
             .filter(|(old, _)| steps.iter().all(|it| it.name != old.name))
         {
             let keys = self.table.lock().delete_all(&old.name);
-            if keys > 0 {
+            if keys > 0 && old.spec.step.durability() != Durability::Optional {
                 warn!(event = "step_state_deleted", route = %route.name, keys, "the route no longer has a step, so its state is deleted");
             }
             self.changed.notify_one();
@@ -390,13 +395,17 @@ impl StateTransaction {
         // One route may not use the whole budget: a quarter stays free for the other routes.
         let (StateBudget { used, max_bytes }, own) = (&state.budget, state.table.lock().bytes());
         let left = max_bytes.saturating_sub(used.load(Ordering::Relaxed).saturating_sub(own));
+        // An optional state leaves most of the budget to the steps that need it.
+        let is_needed = step.spec.step.durability() != Durability::Optional;
+        let quarters = if is_needed { 3 } else { 1 };
         Self {
             state: state.clone(),
             step: step.name.clone(),
             topic: topic.clone(),
             digest: None,
             changes: BTreeMap::new(),
-            room: (left / 4 * 3).saturating_sub(own),
+            room: (left / 4 * quarters).saturating_sub(own),
+            is_needed,
             emitted: Vec::new(),
         }
     }
@@ -468,7 +477,11 @@ impl DurableState for StateTransaction {
             .saturating_add(before)
             .checked_sub(saved.size(&key));
         self.room = room.ok_or_else(|| {
-            self.state.refused.fetch_add(1, Ordering::Relaxed);
+            if self.is_needed {
+                self.state.refused.fetch_add(1, Ordering::Relaxed);
+            } else if !(self.state.has_logged_no_room).swap(true, Ordering::Relaxed) {
+                warn!(event = "step_state_not_saved", topic = %self.topic, "a step has no room for more durable state, so it forgets the rest at a restart; raise `limits.memory`");
+            }
             StepError::new(format_args!(
                 "the steps of this route have used their part of the {} for durable state; raise `limits.memory`, or use fewer keys",
                 show_size(self.state.budget.max_bytes)

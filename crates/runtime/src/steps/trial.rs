@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    ConnectionLimits, DeviceFault, MemoryBudget, MessageId, Outgoing, QoS, Reason, StepArrivalKind,
-    StoredMessage, Timestamp,
+    ArrivalTime, ConnectionLimits, DeviceFault, MemoryBudget, MessageId, Outgoing, QoS, Reason,
+    StepArrivalKind, StoredMessage, Timestamp,
 };
 
 pub use self::resend::ResendTrial;
@@ -63,7 +63,8 @@ impl StepTrial {
     pub fn receive(&mut self, stored: StoredMessage) -> Vec<StepResult> {
         let (mut waiting, mut results) = (VecDeque::from([stored]), Vec::new());
         while let Some(stored) = waiting.pop_front() {
-            let (run, emitted) = self.run(&stored, StepArrivalKind::First);
+            let (run, emitted) =
+                self.run((&stored, stored.received.into()), StepArrivalKind::First);
             results.extend(results_of(&stored, run));
             waiting.extend(
                 emitted
@@ -77,11 +78,11 @@ impl StepTrial {
     /// Runs the steps on one message, and not on the results that they emit.
     fn run(
         &self,
-        stored: &StoredMessage,
+        (stored, received): (&StoredMessage, ArrivalTime),
         arrival: StepArrivalKind,
     ) -> (StepRun, Vec<EmittedResult>) {
-        let now = Duration::from_millis(stored.received.as_millis());
-        let mut pass = StepPass::new(stored, &self.memory, now, arrival);
+        let now = Duration::from_millis(received.estimate.unwrap_or(received.time).as_millis());
+        let mut pass = StepPass::new((stored, received), &self.memory, now, arrival);
         let run = pass.run(&self.steps, true);
         if let Some(state) = &self.steps.route.state {
             state.table.lock().forget_changes();
@@ -145,8 +146,14 @@ impl StepTrial {
             retain_available: true,
         };
         let route = &self.steps.route.spec.name;
-        let outgoing =
-            mapping::outgoing(stored, None, route, &self.binding, &limits, stored.received);
+        let outgoing = mapping::outgoing(
+            (stored, stored.received.into()),
+            None,
+            route,
+            &self.binding,
+            &limits,
+            stored.received,
+        );
         outgoing.map_err(|error| match error {
             MappingError::Expired => (Reason::Expired, String::new()),
             MappingError::Refused(reason) => (reason, String::new()),

@@ -17,8 +17,6 @@ use bridge_core::{Clock, ClockJumps, Timestamp};
 const TOLERANCE: Duration = Duration::from_secs(1);
 /// How many periods are remembered.
 const MAX_PERIODS: usize = 16;
-/// 2020-01-01. A clock that shows an earlier time has not been set.
-const EARLIEST_VALID: Timestamp = Timestamp::from_millis(1_577_836_800_000);
 
 /// One reading of both clocks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -114,7 +112,7 @@ impl AgeTracker {
         } else {
             now.since(corrected)
         };
-        if corrected < EARLIEST_VALID && now >= EARLIEST_VALID {
+        if corrected < Timestamp::EARLIEST_VALID && now >= Timestamp::EARLIEST_VALID {
             // The clock of that boot was never set, so the age is unknown.
             return age.min(self.run_time());
         }
@@ -280,6 +278,6 @@ mod tests {
         let mut ages = AgeTracker::new(at(490_000 * HOUR, HOUR));
         assert!(!ages.advance(at(490_001 * HOUR, 2 * HOUR)));
         assert_eq!(ages.age(Timestamp::default().after(5 * HOUR)), HOUR);
-        assert!(ages.age(EARLIEST_VALID) > 50_000 * HOUR);
+        assert!(ages.age(Timestamp::EARLIEST_VALID) > 50_000 * HOUR);
     }
 }

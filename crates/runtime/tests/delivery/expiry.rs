@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Clock, ClockJumps, ManualClock, Timestamp};
+use bridge_core::{Clock, ClockHistory, ManualClock, Timestamp};
 use bridge_runtime::{DeliveryMode, OnExpired, OnFull};
 use bridge_runtime_fixture::Setup;
 
@@ -32,7 +32,7 @@ async fn a_clock_that_is_corrected_by_hours_expires_nothing() {
 
 /// A clock that stands still, and knows these earlier jumps.
 #[derive(Debug)]
-struct Restarted(Timestamp, ClockJumps);
+struct Restarted(Timestamp, ClockHistory);
 
 impl Clock for Restarted {
     fn wall(&self) -> Timestamp {
@@ -43,8 +43,8 @@ impl Clock for Restarted {
         Duration::ZERO
     }
 
-    fn jumps(&self) -> ClockJumps {
-        self.1.clone()
+    fn history(&self) -> &ClockHistory {
+        &self.1
     }
 }
 
@@ -64,9 +64,11 @@ async fn a_restart_after_a_correction_of_the_clock_expires_nothing() {
     fixture.acknowledges(100).await;
     let (_, data, _) = fixture.stop().await;
 
-    let mut jumps = ClockJumps::default();
-    jumps.record(after(5), after(6 * 3_600 + 5));
-    let clock = Arc::new(Restarted(after(6 * 3_600 + 60), jumps));
+    let history = ClockHistory::new(None);
+    for now in [after(5), after(6 * 3_600 + 5)] {
+        history.observe(|| (now, Duration::ZERO), || 0);
+    }
+    let clock = Arc::new(Restarted(after(6 * 3_600 + 60), history));
     let fixture = setup().clock(&clock).data(data).start();
     fixture.sink().connect();
     fixture.waits(0, (0, 0, 0)).await;

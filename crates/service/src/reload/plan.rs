@@ -5,7 +5,7 @@ mod limits;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bridge_core::{Name, QueueId, Store, StoreUsage, Subscription, Timestamp};
+use bridge_core::{Durability, Name, QueueId, Store, StoreUsage, Subscription, Timestamp};
 use bridge_dlq_admin::ReloadPlan;
 use bridge_dlq_admin::types::{PlannedQueue, QueueFate};
 use bridge_runtime::{
@@ -235,6 +235,7 @@ fn lost_steps(old: &Config, new: &Config, stored: Option<&StoredQueues<'_>>) -> 
         let kept = later.map(RouteSpec::durable_steps).unwrap_or_default();
         let binding_of = |step: &DurableStep| route.bindings.get(step.binding?);
         let mut steps = (route.durable_steps().into_iter())
+            .filter(|step| step.spec.step.durability() != Durability::Optional)
             .filter(|step| !binding_of(step).is_some_and(is_removable));
         if let Some(lost) = steps.find(|step| !kept.iter().any(|it| it.name == step.name))
             && stored.is_none_or(|it| it.store.usage(&queue).waiting() > 0)

@@ -12,8 +12,8 @@ use std::time::Duration;
 
 use bridge_control::{Control, DeadLetterFilter, JobKind, JobState};
 use bridge_core::{
-    BindingKey, MemoryState, Name, PluginSettings, QoS, QueueId, Store, Subscription, Template,
-    TopicFilter, process_task,
+    BindingKey, Clock as _, ClockHistory, MemoryState, Name, PluginSettings, QoS, QueueId, Store,
+    Subscription, Template, TopicFilter, process_task,
 };
 use bridge_lease::{LeaseConfig, LeaseLocation, LeaseSettings};
 use bridge_postgres::PostgresSettings;
@@ -80,6 +80,9 @@ pub struct Bridge {
     trace: Arc<Trace>,
     network: Arc<SimNetwork>,
     clock: Arc<SimClock>,
+    /// When the machine was started, and what its latest process has recorded of the clock.
+    booted: Instant,
+    clock_history: ClockHistory,
     /// The number of the instance in a pair or a group.
     instance: u32,
     group: Option<GroupSetup>,
@@ -362,6 +365,8 @@ impl Bridge {
             trace: Arc::clone(&around.trace),
             network: Arc::clone(&around.network),
             clock: Arc::clone(&around.clock),
+            booted: Instant::now(),
+            clock_history: ClockHistory::new(None),
             instance,
             group: plan.group,
             pair: plan.pair,
@@ -426,7 +431,9 @@ impl Bridge {
             life: self.life,
             bound_by,
         });
-        let clock = Arc::new(ProcessClock::new(Arc::clone(&self.clock)));
+        let clock = ProcessClock::new(Arc::clone(&self.clock), self.booted, &self.clock_history);
+        let clock = Arc::new(clock);
+        self.clock_history = clock.history().clone();
         let leases = Arc::new(LeaseLine {
             leases: self.leases.clone(),
             uplink: uplink.clone(),
@@ -791,6 +798,7 @@ impl Bridge {
             self.kill().await;
         }
         self.disk.cut_power();
+        self.booted = Instant::now();
         if damages {
             let file = self.disk.flip_bit();
             self.damaged += u64::from(file.is_some());

@@ -155,6 +155,26 @@ impl SimBroker {
         }
     }
 
+    /// Saves the messages of each session, for [`Self::return_to_saved_queues`].
+    pub fn save_queues(&self) {
+        self.state()
+            .sessions
+            .values_mut()
+            .for_each(BrokerSession::save);
+    }
+
+    /// Restarts the broker with the messages of its last save. The caller cuts the connections in the network.
+    pub fn return_to_saved_queues(&self) {
+        self.restart(true);
+        let SimBrokerState {
+            sessions, record, ..
+        } = &mut *self.state();
+        let lost = sessions
+            .values_mut()
+            .flat_map(BrokerSession::return_to_save);
+        record.lost_in_power_cuts.push(lost.collect());
+    }
+
     /// Restarts the broker process. Without `keeping`, it loses its sessions and retained messages.
     /// The caller cuts the connections in the network.
     pub fn restart(&self, keeping: bool) {

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use bridge_core::{Clock, Timestamp};
+use bridge_core::{Clock, ClockHistory, Timestamp};
 use bridge_testkit::SeededRng;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
@@ -61,12 +61,20 @@ pub struct ProcessClock {
     halted: Mutex<Option<Vec<Waker>>>,
     /// How many milliseconds the monotonic clock is behind.
     behind: AtomicU64,
+    history: ClockHistory,
+    /// When its machine was started.
+    booted: Instant,
 }
 
 impl ProcessClock {
-    /// The clocks of a running process.
-    pub const fn new(clock: Arc<SimClock>) -> Self {
+    /// The clocks of a running process on a machine that has `booted`. It continues the `history` of the process
+    /// before it.
+    pub fn new(clock: Arc<SimClock>, booted: Instant, history: &ClockHistory) -> Self {
+        let (saved, _) = history.serialize_if_changed(None).unwrap();
+        let history = ClockHistory::resume(&saved, Some(&format!("{booted:?}")));
         Self {
+            history: history.unwrap(),
+            booted,
             clock,
             halted: Mutex::new(None),
             behind: AtomicU64::new(0),
@@ -111,6 +119,14 @@ impl Clock for ProcessClock {
     fn monotonic(&self) -> Duration {
         let behind = Duration::from_millis(self.behind.load(Ordering::Relaxed));
         self.clock.monotonic().saturating_sub(behind)
+    }
+
+    fn history(&self) -> &ClockHistory {
+        let read = || (self.wall(), self.booted.elapsed());
+        // The same world gets the same ids.
+        let period = || self.clock.monotonic().as_millis() % u128::from(u32::MAX);
+        (self.history).observe(read, || period().try_into().unwrap());
+        &self.history
     }
 
     fn poll_running(&self, cx: &mut Context<'_>) -> Poll<()> {

@@ -226,6 +226,11 @@ pub enum Trouble {
     /// The machine of the bridge loses power, and starts again at the end. If the flag is set, a
     /// bit in an old file has changed by then.
     PowerCut(bool),
+    /// The source saves the messages that wait for the bridge.
+    SourceSaves,
+    /// The bridge and its source lose their power together, and start again at the end. The source then has the
+    /// messages of its last save, and the clock is this many seconds behind.
+    GatewayPowerCut(i64),
     /// The source refuses the second filter of the route and loses its sessions. If the flag is
     /// set, it closes the connection instead of sending a reason code.
     Ungranted(bool),
@@ -285,14 +290,17 @@ impl Trouble {
             | Self::BrokerHalted(host)
             | Self::TakenOver(host)
             | Self::SessionChanges(host) => Some(host),
-            Self::Ungranted(_) => Some(SOURCE),
+            Self::Ungranted(_) | Self::GatewayPowerCut(_) => Some(SOURCE),
             _ => None,
         }
     }
 
     /// Whether the process of the bridge ends.
     pub const fn ends_the_process(&self) -> bool {
-        matches!(self, Self::Stop | Self::Kill | Self::PowerCut(_))
+        matches!(
+            self,
+            Self::Stop | Self::Kill | Self::PowerCut(_) | Self::GatewayPowerCut(_)
+        )
     }
 
     /// Whether packets from or to this host may be held up on a connection that stays open.

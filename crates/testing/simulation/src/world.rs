@@ -195,6 +195,12 @@ impl Surroundings {
                         bridge.edit_two_way(*edit, begins).await;
                     }
                 }
+                Trouble::GatewayPowerCut(behind) if begins => {
+                    bridges[instance].cut_power(false).await;
+                    self.network.cut(SOURCE);
+                    self.brokers[SOURCE].return_to_saved_queues();
+                    self.clock.jump(-behind);
+                }
                 _ => {
                     self.turn(trouble, begins);
                     turn_bridge(trouble, begins, &mut bridges[instance]).await;
@@ -257,6 +263,7 @@ impl Surroundings {
                 network.hold(host, Direction::ToBroker, begins);
                 network.hold(host, Direction::ToBridge, begins);
             }
+            Trouble::SourceSaves if begins => self.brokers[SOURCE].save_queues(),
             Trouble::Jump(seconds) if begins => self.clock.jump(*seconds),
             Trouble::Ungranted(closes) => {
                 broker(SOURCE, &|policy| {
@@ -298,9 +305,7 @@ async fn turn_bridge(trouble: &Trouble, begins: bool, bridge: &mut Bridge) {
     match trouble {
         Trouble::Kill if begins && bridge.runs() => bridge.kill().await,
         Trouble::Stop if begins && bridge.runs() => bridge.stop().await,
-        Trouble::Kill | Trouble::Stop | Trouble::PowerCut(_) if !begins && !bridge.runs() => {
-            bridge.start().await;
-        }
+        _ if trouble.ends_the_process() && !begins && !bridge.runs() => bridge.start().await,
         Trouble::Halt if begins => bridge.halt(),
         Trouble::Halt => bridge.go_on(),
         Trouble::DiskFull => bridge.fill_disk(begins),

@@ -92,6 +92,7 @@ mod proxy;
 mod rabbitmq;
 mod rng;
 mod scripted;
+mod shifted_clock;
 mod signal;
 mod socket;
 mod steady_sink;
@@ -143,6 +144,7 @@ pub use scripted::{
     Behaviour, BrokerConnection, EnforcedLimits, LimitedBroker, PublishReply, ReceivedPublish,
     ScriptedBroker,
 };
+pub use shifted_clock::ShiftedClock;
 pub use steady_sink::SteadySink;
 pub use terminal::open_terminal;
 pub use tls_front::{Handshake, TlsFront, TlsFrontBuilder};

@@ -4,13 +4,13 @@
 use std::collections::{BTreeMap, HashMap};
 use std::io;
 
-use bridge_core::Timestamp;
+use bridge_core::{ClockHistory, Timestamp};
 use tracing::warn;
 
 use crate::block::BlockContent;
 use crate::block::messages::{ArchivedMessage, MessageBlock};
 use crate::gap::{GapCause, TrailGap};
-use crate::query::TrailPosition;
+use crate::query::{self, TrailPosition};
 use crate::search::position;
 use crate::segment::{BlockReader, NextBlock};
 use crate::storage::{TrailSegment, TrailStorage};
@@ -23,6 +23,8 @@ pub struct ArchiveQuery {
     pub since: Option<Timestamp>,
     /// Only messages that arrived before this time.
     pub until: Option<Timestamp>,
+    /// Also selects a message whose time is in that period after a correction of the clock.
+    pub clock: ClockHistory,
     /// Only messages that contain this text.
     pub text: Option<TextSearch>,
     /// Whether the oldest message comes first.
@@ -71,9 +73,8 @@ struct ListedBlock {
 // === impl ArchiveQuery ===
 
 impl ArchiveQuery {
-    pub(super) fn overlaps(&self, (earliest, latest): (Timestamp, Timestamp)) -> bool {
-        self.since.is_none_or(|since| latest >= since)
-            && self.until.is_none_or(|until| earliest < until)
+    pub(super) fn overlaps(&self, span: (Timestamp, Timestamp)) -> bool {
+        query::overlaps(span, (self.since, self.until), &self.clock)
     }
 
     /// Whether a segment may have messages of the period.

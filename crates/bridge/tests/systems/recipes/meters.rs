@@ -9,7 +9,7 @@ use bridge_testkit::{Mosquitto, Postgres, RawClient, RawPublish, wait_for};
 use super::tables::until_status;
 use crate::PROGRAM;
 
-async fn database(tables: &str) -> Postgres {
+pub(super) async fn database(tables: &str) -> Postgres {
     let mut database = Postgres::start().await;
     database.require_no_password().await;
     database.sql(&format!("SET ROLE bridge; {tables}")).await;
@@ -18,7 +18,7 @@ async fn database(tables: &str) -> Postgres {
 
 /// Waits until `query` gives `rows`. A busy machine needs minutes for 10,000 meters, so the time
 /// limit begins again whenever the result changes.
-async fn until_rows(database: &Postgres, query: &str, rows: &str) {
+pub(super) async fn until_rows(database: &Postgres, query: &str, rows: &str) {
     let mut found = database.sql(query).await;
     while found != rows {
         let what = format!("{query} gives `{rows}` instead of `{found}`");

@@ -253,7 +253,7 @@ impl DeleteWorker {
             let from = ReadFrom::After(reader.after);
             store.read_dead_letters(
                 reader.binding,
-                self.selection.filter.given_up,
+                self.selection.filter.given_up_in_store(),
                 from,
                 PAGE_LIMIT,
             )
@@ -304,8 +304,9 @@ impl DeleteWorker {
         let (shared, mut left) = (self.shared.clone(), BusyEntries::default());
         let runtime = &shared.runtime;
         // The job does not wait for messages that came after its start: more of them may always come.
-        let started = self.id.created_at();
-        let is_old = |stored: &StoredMessage| stored.received <= started;
+        let (started, clock) = (shared.ordered_time(self.id), runtime.clock.history());
+        let is_old =
+            |it: &StoredMessage| clock.arrival(it.id, it.received).for_comparison() <= started;
         self.wait(runtime.refresh_names())??;
         self.wait(runtime.until_ended(key))?;
         match runtime.topology.binding(key) {

@@ -41,6 +41,8 @@ const DELETED: &str = "deleted_blocks";
 
 const WITHHELD: &str =
     "some windows get no result, because the archive may lack some of their readings";
+/// A repair after a wrong clock has to be run again, because the running bridge can still replace its results.
+pub(super) const TOO_EARLY: &str = "windows_not_final";
 
 /// The trail and the archive of one start of the bridge begin within this time.
 const SAME_START: Duration = Duration::from_secs(5);
@@ -148,6 +150,7 @@ impl OriginalReader {
             query = ArchiveQuery {
                 since: Some(Timestamp::default()),
                 until: Some(self.started.after(Duration::from_millis(1))),
+                clock: query.clock,
                 oldest_first: true,
                 ..ArchiveQuery::default()
             };
@@ -236,6 +239,12 @@ impl OriginalReader {
                 send_if_due(&mut batch, 100)?;
             }
             batch.add_withheld(trial.take_withheld());
+        }
+        if let Some(wait) = trial.and_then(|(_, trial)| trial.repair_wait(self.started)) {
+            batch.failed.push((TOO_EARLY, 1));
+            batch.notes.push(format!(
+                "the results are sent, but the running bridge can still replace some of them; run this resend again {wait}"
+            ));
         }
         batch.percent = 100;
         // After a restart, the originals before the position were not looked for.

@@ -96,7 +96,12 @@ impl OriginalIds<'_> {
     }
 
     fn add_letter(&mut self, letter: &DeadLetter) -> Result<(), ControlError> {
-        let facts = Some((letter.id.seq, letter.id.tag, Some(&letter.info)));
+        let facts = Some((
+            letter.id.seq,
+            letter.id.tag,
+            Some(&letter.info),
+            Some(letter.stored.id),
+        ));
         if !self.selection.matches_entry(self.binding, facts)
             || !self.was_counted(letter.info.last_refusal)
         {
@@ -117,7 +122,7 @@ impl OriginalIds<'_> {
         cause: Option<MessageId>,
     ) -> Result<(), ControlError> {
         match (original, cause) {
-            _ if id.created_at() > self.started => {}
+            _ if self.selection.which.clock.arrival_of(id).for_comparison() > self.started => {}
             (None, Some(cause)) => self.redriven.extend([cause]),
             _ => self.add_original(original.unwrap_or(id)),
         }
@@ -178,6 +183,7 @@ impl OriginalIds<'_> {
 
     /// A redriven message knows only its previous id. The trail knows the ids before that.
     async fn follow_redrives(&mut self) -> Result<(), ControlError> {
+        let mut followed = BTreeSet::new();
         while !self.redriven.is_empty() {
             let ids = from_fn(|| self.redriven.pop_last())
                 .take(IDS_PER_SEARCH)
@@ -196,8 +202,8 @@ impl OriginalIds<'_> {
                 }
             }
             for id in filter.which.ids {
-                // Ids grow with time. An imported dead letter could name any cause, also itself.
-                match causes.remove(&id).filter(|cause| *cause < id) {
+                // An imported dead letter could name any cause, also itself.
+                match causes.remove(&id).filter(|_| followed.insert(id)) {
                     Some(cause) => self.redriven.extend([cause]),
                     None => self.add_original(id),
                 }
@@ -212,6 +218,7 @@ impl OriginalIds<'_> {
                 route: Some(self.binding.route.clone()),
                 binding: Some(self.binding.binding.clone()),
                 ids,
+                clock: self.selection.which.clock.clone(),
                 ..TrailQuery::default()
             },
             ..MessageFilter::default()

@@ -13,7 +13,7 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use super::reader::{EXPIRED, OriginalReader, ResendBatch, STEP_FAILED, TOO_LARGE};
+use super::reader::{EXPIRED, OriginalReader, ResendBatch, STEP_FAILED, TOO_EARLY, TOO_LARGE};
 use super::record::RecordKeeper;
 use super::{Resend, selection};
 use crate::job::outcomes::{MAX_WATCHED, OutcomeWatch};
@@ -103,11 +103,13 @@ impl ResendWorker {
 
     async fn resend_all(
         &mut self,
-        resend: Resend,
+        mut resend: Resend,
         after: Option<TrailPosition>,
         keeper: &RecordKeeper,
     ) -> Result<(), ControlError> {
-        let (shared, started) = (self.shared.clone(), self.id.created_at());
+        let clock = self.shared.runtime.clock.history().clone();
+        resend.counted_at = resend.counted_at.map(|at| clock.ordered(at));
+        let (shared, started) = (self.shared.clone(), self.shared.ordered_time(self.id));
         let (binding, mut report) = (self.binding()?.key(), ResendBatch::default());
         let wanted = selection::originals(&shared, &binding, &resend, started, &mut report).await?;
         // After a restart, the messages up to the start of the job have long been written.
@@ -126,16 +128,21 @@ impl ResendWorker {
         };
         let mut last = resend.counted_at.map_or(started, |at| at.min(started));
         if let Some(wanted) = &wanted {
-            let span = wanted.first().zip(wanted.last());
-            let Some((first, latest)) = span else {
+            let times = wanted
+                .iter()
+                .flat_map(|id| [id.created_at(), clock.arrival_of(*id).time]);
+            let Some((first, latest)) = times.clone().min().zip(times.max()) else {
                 return Ok(());
             };
             // The reader has to see each wanted original, or it would count as not archived.
-            (query.since, query.text) = (query.since.max(Some(first.created_at())), None);
-            last = latest.created_at();
+            (query.since, query.text) = (query.since.max(Some(first)), None);
+            last = latest;
         }
         let end = last.after(Duration::from_millis(1));
-        query.until = Some(query.until.map_or(end, |until| until.min(end)));
+        let until = query.until.map_or(end, |until| until.min(end));
+        query.until = Some(until);
+        let is_whole = wanted.is_none() && resend.filter.selects_only_by_time();
+        let span = (is_whole && !self.dry_run).then_some((query.since.unwrap_or_default(), until));
         let reader = OriginalReader {
             shared,
             queue: self.queue.clone(),
@@ -153,6 +160,12 @@ impl ResendWorker {
             .await
             .map_err(|failure| ControlError::Failed(failure.to_string()))??;
         self.outcomes.finish(&self.queue).await;
+        // After any other failure, the same resend would fail again.
+        let mut is_early = false;
+        self.change(|job| is_early = job.failed.contains_key(TOO_EARLY));
+        if let Some((since, until)) = span.filter(|_| !is_early) {
+            clock.note_repair(&binding, since, until);
+        }
         Ok(())
     }
 
@@ -241,9 +254,12 @@ impl ResendWorker {
             self.next_at = self.next_at.max(earliest) + Duration::from_secs(1) / rate.get();
         }
         let (began, mut is_held_up) = (Instant::now(), false);
+        let period = stored.original_id().unwrap_or(stored.id).clock_period();
         loop {
             let binding = self.binding()?;
-            stored.id = self.ids.next(self.shared.runtime.clock.wall());
+            // The id keeps its period, so that a correction of the clock still applies to the message.
+            let id = self.ids.next(self.shared.runtime.clock.wall());
+            stored.id = id.with_clock_period(period);
             let Err(by) = self.try_put(&binding, &stored) else {
                 if is_held_up {
                     self.change(|job| job.held_up.clear());

@@ -26,6 +26,8 @@ impl From<MatchCount> for DeadLetterTotal {
 impl DeadLetterView {
     fn of(summary: DeadLetterSummary, app: &AppState) -> Self {
         let DeadLetterSummary { id, info, .. } = summary;
+        let clock = app.clock.history();
+        let corrected = |shown| clock.arrival(summary.message_id, shown).time.to_string();
         let arrived = summary.original.map(MessageId::created_at);
         let original = arrived.and_then(|at| originals(app, &id.binding, (at, at)));
         Self {
@@ -40,12 +42,12 @@ impl DeadLetterView {
             reason: info.reason.to_string(),
             code: info.reason.code().map(bridge_core::ReasonCode::get),
             reason_string: info.reason_string,
-            first_refusal: info.first_refusal.to_string(),
-            last_refusal: info.last_refusal.to_string(),
+            first_refusal: corrected(info.first_refusal),
+            last_refusal: corrected(info.last_refusal),
             attempts: info.attempts,
             replica: summary.replica,
             session: summary.session.to_string(),
-            received: summary.received.to_string(),
+            received: corrected(summary.received),
             topic: summary.topic.to_string(),
             destination_topic: summary.sent_to.map(|topic| topic.to_string()),
             qos: summary.qos as u8,

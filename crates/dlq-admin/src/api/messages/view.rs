@@ -3,7 +3,7 @@
 use bridge_control::{
     EntryId, FoundMessage, FoundPage, MessageLocation, RedriveVerdict, StepPreview,
 };
-use bridge_core::StoredMessage;
+use bridge_core::{ClockHistory, StoredMessage};
 use bridge_runtime::{ArchivedMessage, MessageOutcome, PayloadDigest};
 use bridge_trail::ReceiveKind;
 use data_encoding::BASE64;
@@ -16,12 +16,16 @@ use crate::types::{
 };
 
 impl MessagePage {
-    pub(crate) fn of(page: FoundPage, hints: Vec<String>) -> Self {
+    pub(crate) fn of(page: FoundPage, hints: Vec<String>, clock: &ClockHistory) -> Self {
         let (gaps, archive) = (gaps(&page), page.archive.unwrap_or_default());
         let searched = archive.searched;
         Self {
             gaps,
-            originals: archive.originals.into_iter().map(Into::into).collect(),
+            originals: archive
+                .originals
+                .iter()
+                .map(|it| OriginalView::of(it, clock))
+                .collect(),
             progress: (archive.percent).map(|percent| SearchProgressView { searched, percent }),
             hints,
             items: page.messages.into_iter().map(Into::into).collect(),
@@ -70,13 +74,13 @@ impl From<FoundMessage> for MessageView {
     }
 }
 
-impl From<ArchivedMessage> for OriginalView {
-    fn from(original: ArchivedMessage) -> Self {
+impl OriginalView {
+    pub(super) fn of(original: &ArchivedMessage, clock: &ClockHistory) -> Self {
         let message = &original.message;
         Self {
             id: original.id.to_string(),
             session: original.session.to_string(),
-            received: original.id.created_at().to_string(),
+            received: clock.arrival_of(original.id).time.to_string(),
             replay: original.kind == ReceiveKind::Replay,
             topic: message.topic.to_string(),
             qos: message.qos as u8,

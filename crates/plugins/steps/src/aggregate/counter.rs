@@ -20,7 +20,7 @@ use super::field::{Point, Ties, decimal, put_decimal};
 
 /// This many of the latest readings are kept. Of the older ones, only those at the borders of windows are.
 const RECENT: usize = 32;
-/// The next reading counts in any case. Otherwise values that zigzag would all be outliers.
+/// The next reading counts, unless it is far off. Otherwise values that zigzag would all be outliers.
 const MAX_OUTLIERS_IN_A_ROW: usize = 2;
 /// A part of an increase has this many decimals, or as many as the increase has.
 const PART_DECIMALS: i64 = 3;
@@ -128,6 +128,17 @@ impl CounterHistory {
         self.readings.last().map(|it| it.point.time)
     }
 
+    /// The value of the latest reading that counts.
+    pub(super) fn last_count(self) -> Option<BigDecimal> {
+        let Curve(points) = self.curve();
+        let (reading, _) = self
+            .readings
+            .into_iter()
+            .zip(points)
+            .rfind(|(_, it)| it.counts)?;
+        Some(reading.point.value)
+    }
+
     /// Adds a reading at its place in time.
     pub(super) fn insert(&mut self, point: Point, ties: Ties) {
         let index = (self.readings).partition_point(|it| ties.is_behind(&point, &it.point));
@@ -157,10 +168,27 @@ impl CounterHistory {
         for (index, CounterReading { point, summary }) in self.readings.iter().enumerate() {
             let (value, next) = (&point.value, self.readings.get(index + 1));
             let is_certain = summary.is_some()
-                || next.is_some_and(|it| it.summary.is_some() || skipped >= MAX_OUTLIERS_IN_A_ROW)
+                || next.is_some_and(|it| it.summary.is_some())
                 || (index == 0 && self.base.is_some());
-            let after = next.map(|it| &it.point.value);
-            let counts = is_certain || !is_doubtful(value, [before, after], counted);
+            let mut after = next.map(|it| &it.point.value);
+            // Only the third reading shows whether the first or the second one is false.
+            if let Some(third) = self.readings.get(2).filter(|_| index == 0)
+                && after.is_some_and(|second| is_reset(value, second))
+            {
+                after = Some(&third.point.value);
+            }
+            // A reading that was left out for being far off says nothing about the next one.
+            if let Some((left_out, counted)) = before.zip(counted).filter(|_| skipped > 0)
+                && (is_reset(counted, left_out) || is_reset(left_out, counted))
+            {
+                before = Some(counted);
+            }
+            let is_left_out = match after {
+                Some(after) if is_false_reset(value, counted.or(before), after) => true,
+                Some(_) if skipped >= MAX_OUTLIERS_IN_A_ROW => false,
+                _ => is_doubtful(value, [before, after], counted),
+            };
+            let counts = is_certain || !is_left_out;
             match (counts, summary, counted) {
                 (false, ..) => total.outliers += i64::from(next.is_some()),
                 (true, Some(summary), _) => total += summary,
@@ -299,6 +327,11 @@ fn is_outside(value: &BigDecimal, before: &BigDecimal, after: &BigDecimal) -> bo
     before <= after && !(before..=after).contains(&value)
 }
 
+/// Whether there would be a reset with `value`, but not without it.
+fn is_false_reset(value: &BigDecimal, before: Option<&BigDecimal>, after: &BigDecimal) -> bool {
+    before.is_some_and(|it| (is_reset(it, value) || is_reset(value, after)) && !is_reset(it, after))
+}
+
 /// Whether `value` does not count, for now. `counted` is the latest earlier value that does.
 fn is_doubtful(
     value: &BigDecimal,
@@ -306,10 +339,7 @@ fn is_doubtful(
     counted: Option<&BigDecimal>,
 ) -> bool {
     match neighbours {
-        [Some(before), Some(after)] => {
-            is_outside(value, before, after)
-                || counted.is_some_and(|it| is_reset(it, value) && !is_reset(it, after))
-        }
+        [Some(before), Some(after)] => is_outside(value, before, after),
         [None, Some(after)] => value > after && !after.is_negative(),
         [_, None] => counted.is_some_and(|it| value < it && !it.is_negative()),
     }

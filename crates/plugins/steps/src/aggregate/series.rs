@@ -216,6 +216,21 @@ impl Series {
         self.send(&curves, all, cx)
     }
 
+    /// Sends all results, and begins again at the earlier `time`. Each counter goes on from its last count.
+    pub(super) fn restart(
+        &mut self,
+        time: EventTime,
+        cx: &mut SeriesContext<'_>,
+    ) -> Result<(), AddError> {
+        self.flush(true, cx)?;
+        for (name, counter) in std::mem::take(self).counters {
+            let last = counter.last_count().map(|value| Point { time, value });
+            self.counters
+                .extend(last.map(|it| (name, CounterHistory::after(it))));
+        }
+        Ok(())
+    }
+
     /// One reading makes no window final: the watermark follows the older one of the last two (I42).
     fn next_watermark(
         &mut self,

@@ -47,7 +47,7 @@ const VARIABLES: [Variable; 7] = [
         Metered::from_map(headers.map(|(name, value)| (Metered::text(name), Metered::text(value))))
     }),
     ("$received", |input| {
-        Ok((input.received.as_millis() as f64 / 1000.0).into())
+        Ok((input.received.time.as_millis() as f64 / 1000.0).into())
     }),
     ("$time", |input| {
         let time = Duration::from_nanos(input.time().as_nanos());
@@ -114,6 +114,12 @@ impl Program {
             filter,
             variables,
         })
+    }
+
+    /// Whether the expression can read the time of arrival of `input`.
+    pub(crate) fn reads_arrival(&self, input: &StepInput<'_>) -> bool {
+        let mut names = self.variables.iter().map(|(name, _)| *name);
+        names.any(|name| name == "$received" || (name == "$time" && !input.has_own_time()))
     }
 
     /// The outputs for the message, each computed when it is asked for.

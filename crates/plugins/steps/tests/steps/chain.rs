@@ -82,7 +82,7 @@ impl TestChain {
                 let input = StepInput {
                     topic: &topic,
                     headers: &self.headers,
-                    received: Timestamp::from_millis(1_800_000_000_123),
+                    received: Timestamp::from_millis(1_800_000_000_123).into(),
                     arrival: StepArrivalKind::First,
                     payload: &payload,
                     is_revision: false,

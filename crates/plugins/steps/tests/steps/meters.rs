@@ -6,10 +6,14 @@ use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
 use bridge_core::{
-    DurableState, EventTime, MessageId, Payload, Remembered, ResultBasis, Step as _,
-    StepArrivalKind, StepError, StepInput, StepState, Timestamp, Topic, UserProperties,
+    ArrivalTime, ClockHistory, DurableState, EventTime, MessageId, Payload, Remembered,
+    ResultBasis, Step as _, StepArrivalKind, StepError, StepInput, StepOutput, StepState,
+    Timestamp, Topic, UserProperties,
 };
-use bridge_steps::{Aggregate, AggregateSettings, DuplicatePolicy, LatePolicy, ReadingKind};
+use bridge_steps::{
+    Aggregate, AggregateSettings, DuplicatePolicy, LatePolicy, OwnTime, ReadingKind, TimeSettings,
+    WrongClockPolicy,
+};
 use bridge_testkit::SeededRng;
 use bridge_testkit::readings::{decimal, final_numbers};
 use bytes::Bytes;
@@ -113,17 +117,58 @@ fn delivered(readings: &[Reading], rng: &mut SeededRng) -> Vec<Reading> {
     all
 }
 
-/// The increase of each window, by its start. `sent` has the time and the count of each reading, and `arrival` gives
-/// the time of the bridge for that of a reading.
+/// When each reading arrives at a gateway that boots once a day. Its clock is then minutes, hours or years behind, until
+/// it is set some hours later. `taken` has the true time of each reading.
+fn arrivals_at_a_gateway(
+    taken: impl Iterator<Item = i64>,
+    rng: &mut SeededRng,
+) -> Vec<ArrivalTime> {
+    let mut below = |bound: i64| rng.below(bound.cast_unsigned()).cast_signed();
+    let mut history = ClockHistory::new(None);
+    let (mut now, mut next_cut, mut error, mut corrected) = (0, BEGIN + DAY / 2, 0, 0);
+    let arrival = |taken: i64| {
+        let before = now;
+        now = taken.max(now) + 1_000;
+        if now >= next_cut {
+            let saved = history.serialize_if_changed(None).map(|(json, _)| json);
+            history = ClockHistory::resume(&saved.unwrap(), None).unwrap();
+            let behind = [120_000, 12 * QUARTER, 1_000 * DAY, 20_000 * DAY];
+            error = before - now - behind[usize::try_from(below(4)).unwrap()];
+            (next_cut, corrected) = (next_cut + DAY, now + below(DAY / 3));
+        } else if now >= corrected {
+            error = 0;
+        }
+        let uptime = Duration::from_millis((now - BEGIN).cast_unsigned());
+        history.observe(|| (time(now + error), uptime), || 0);
+        history.arrival_of(history.stamp(MessageId::new(time(now + error), [0; 10])))
+    };
+    taken.map(arrival).collect()
+}
+
+const fn time(millis: i64) -> Timestamp {
+    Timestamp::from_millis(millis.cast_unsigned())
+}
+
+/// The increase of each window, by its start. `sent` has the time and the count of each reading, and its arrival.
 fn increases(
     mut state: MemoryState,
-    sent: impl Iterator<Item = (i64, i64)>,
-    (every, arrival): (&str, fn(i64) -> i64),
+    sent: impl Iterator<Item = ((i64, i64), ArrivalTime)>,
+    every: &str,
 ) -> BTreeMap<i64, i64> {
+    let own_time = OwnTime::new(TimeSettings {
+        from: jq(".[0]"),
+        zone: None,
+        unit: None,
+        format: None,
+        max_age: Duration::from_secs(365 * 86_400),
+        on_wrong_clock: WrongClockPolicy::DeadLetter,
+        key: None,
+    });
+    let own_time = own_time.unwrap();
     let step = Aggregate::new(AggregateSettings {
         every: every.to_owned(),
         zone: None,
-        value: jq("."),
+        value: jq(".[1]"),
         kind: ReadingKind::Counter,
         key: None,
         idle: None,
@@ -134,18 +179,22 @@ fn increases(
         id: None,
     });
     let (step, topic) = (step.unwrap(), Topic::parse("m").unwrap());
-    let time = |millis: i64| Timestamp::from_millis(millis.cast_unsigned());
-    for sent in sent {
+    for ((millis, count), received) in sent {
         let input = StepInput {
             topic: &topic,
             headers: &UserProperties::default(),
-            received: time(arrival(sent.0)),
+            received,
             arrival: StepArrivalKind::First,
-            payload: &Payload::new(decimal(sent.1)).at(time(sent.0).into()),
+            payload: &Payload::new(format!("[{millis},{}]", decimal(count))),
             is_revision: false,
             work_left: &Cell::new(1_000_000),
         };
-        step.apply(&input, &mut state).unwrap();
+        let Ok(StepOutput::Replace(timed)) = own_time.apply(&input, &mut state) else {
+            continue;
+        };
+        let payload = &timed[0];
+        step.apply(&StepInput { payload, ..input }, &mut state)
+            .unwrap();
         let size: usize = state.values.values().map(Bytes::len).sum();
         assert!(size < 6_000, "the state has {size} bytes");
     }
@@ -155,8 +204,8 @@ fn increases(
 }
 
 /// The readings are a backlog, so that each wrong time is plausible.
-const fn much_later(_: i64) -> i64 {
-    BEGIN + 100 * DAY
+fn much_later() -> impl Iterator<Item = ArrivalTime> {
+    std::iter::repeat(time(BEGIN + 100 * DAY).into())
 }
 
 fn compare_with_the_truth(meters: u64, days: i64, rarity: u64) {
@@ -183,9 +232,15 @@ fn compare_with_the_truth(meters: u64, days: i64, rarity: u64) {
             let next = good.partition_point(|it| it.taken <= time);
             [next.saturating_sub(1), next.min(good.len() - 1)].map(|it| good[it].used)
         };
-        for (every, length) in [("15m", QUARTER), ("1d", DAY)] {
-            let sent = readings.iter().map(|it| it.sent);
-            let windows = increases(MemoryState::default(), sent, (every, much_later));
+        let live = arrivals_at_a_gateway(readings.iter().map(|it| it.taken), &mut rng);
+        let backlog: Vec<_> = much_later().take(readings.len()).collect();
+        let lengths = [("15m", QUARTER), ("1d", DAY)].into_iter();
+        for ((every, length), arrivals) in lengths.flat_map(|it| [(it, &live), (it, &backlog)]) {
+            let sent = readings
+                .iter()
+                .map(|it| it.sent)
+                .zip(arrivals.iter().copied());
+            let windows = increases(MemoryState::default(), sent, every);
             let total = good[good.len() - 1].used - good[0].used;
             assert_eq!(
                 windows.values().sum::<i64>(),
@@ -217,18 +272,77 @@ fn i42_a_month_of_1_000_meters_has_the_true_totals() {
 }
 
 #[test]
-fn i42_a_clock_of_the_bridge_that_is_set_back_by_hours_costs_no_increase() {
-    for hours in [1, 5, 20] {
+fn i42_false_counts_near_each_other_or_near_the_beginning_change_no_total() {
+    let cases: [(&[i64], i64); 7] = [
+        (&[8_999, 9_000, 9_001, 0, 9_003, 0, 9_005, 9_006], 7),
+        (
+            &[8_999, 9_000, 9_001, 99_999, 9_003, 99_999, 9_005, 9_006],
+            7,
+        ),
+        (&[8_999, 9_000, 9_001, 0, 9_001, 0, 9_001, 9_002], 3),
+        (&[9_000, 9_002, 99_999, 9_001, 9_002, 9_003], 3),
+        (&[9_000, 0, 9_002, 9_003], 3),
+        // A net meter falls. Its first reading is not confirmed.
+        (
+            &[9_000, 9_010, 9_020, 9_010, 99_999, 8_990, 9_000, 9_010],
+            10,
+        ),
+        (&[9_000, 0, 8_980, 8_970, 8_980, 8_990], 10),
+    ];
+    for (counts, total) in cases {
+        let sent = (1..)
+            .zip(counts)
+            .map(|(number, count)| (BEGIN + number * QUARTER, count * 1_000));
+        let windows = increases(MemoryState::default(), sent.zip(much_later()), "15m");
+        assert_eq!(windows.values().sum::<i64>(), total * 1_000, "{counts:?}");
+    }
+}
+
+/// The book lists this under "Known failures". When it is corrected, no window has more than two readings.
+#[test]
+fn known_failure_counts_without_a_time_gather_in_one_window_after_the_clock_was_ahead() {
+    let sent = (0..20).map(|number| {
+        let shown = BEGIN + number * QUARTER + i64::from(number == 2) * 10 * QUARTER;
+        ((shown, number * 1_000), time(shown).into())
+    });
+    let windows = increases(MemoryState::default(), sent, "15m");
+    assert_eq!(windows.values().sum::<i64>(), 19_000);
+    assert!(windows.values().any(|it| *it > 5_000), "{windows:?}");
+}
+
+#[test]
+fn i42_a_clock_of_the_bridge_that_is_set_back_costs_no_increase() {
+    for hours in [1, 5, 20, 9_000] {
         // The readings have no time of their own.
         let sent = (0..200).map(|number| {
             let set_back = if number < 100 { 0 } else { hours * 4 * QUARTER };
-            let time = BEGIN + number * 601_000 - set_back;
-            (time, number * 1_000)
+            let shown = BEGIN + number * 601_000 - set_back;
+            ((shown, number * 1_000), time(shown).into())
         });
-        let windows = increases(MemoryState::default(), sent, ("15m", |time| time));
+        let windows = increases(MemoryState::default(), sent, "15m");
         assert_eq!(windows.values().sum::<i64>(), 199_000, "{hours} hours");
         assert!(windows.values().all(|it| *it >= 0), "{windows:?}");
     }
+}
+
+#[test]
+fn i42_readings_without_a_time_keep_their_windows_while_the_clock_is_behind() {
+    let taken = (0..10 * 96).map(|quarter| BEGIN + quarter * QUARTER);
+    let arrivals = arrivals_at_a_gateway(taken, &mut SeededRng::new(1));
+    assert!(arrivals.iter().filter(|it| it.is_clock_behind()).count() > 50);
+    let reading = |(number, it): (i64, ArrivalTime)| {
+        ((it.time.as_millis().cast_signed(), number * 1_000), it)
+    };
+    let windows = increases(
+        MemoryState::default(),
+        (0..).zip(arrivals).map(reading),
+        "15m",
+    );
+    assert_eq!(windows.values().sum::<i64>(), 959_000);
+    assert!(
+        windows.values().all(|it| (0..=2_000).contains(it)),
+        "{windows:?}"
+    );
 }
 
 #[test]
@@ -243,7 +357,7 @@ fn a_counter_goes_on_with_the_state_of_version_0_2_0() {
     state.values.insert(b"\"m\"".to_vec(), saved);
     let sent = [(BEGIN + 2 * QUARTER, 9_000), (BEGIN + 3 * QUARTER, 10_000)];
     assert_eq!(
-        Vec::from_iter(increases(state, sent.into_iter(), ("15m", much_later))),
+        Vec::from_iter(increases(state, sent.into_iter().zip(much_later()), "15m")),
         [(BEGIN + QUARTER, 16_000), (BEGIN + 2 * QUARTER, 1_000)]
     );
 }

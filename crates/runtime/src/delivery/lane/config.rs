@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, BindingKey, ConnectionLimits, Dispatch, Exchanges, LinkState, Message, Outgoing, QoS,
-    Seq, StoredMessage, Timestamp, Topic,
+    Backoff, BindingKey, ClockHistory, ConnectionLimits, Dispatch, Envelope, Exchanges, LinkState,
+    Message, Outgoing, QoS, Seq, StoredMessage, Timestamp, Topic,
 };
 use bridge_trail::{MessageOutcome, Trail, TrailRecord};
 
@@ -50,6 +50,8 @@ pub struct LaneConfig {
     pub(crate) annotate: Option<Annotate>,
     pub(crate) memory: Arc<RuntimeMemory>,
     pub(crate) exchanges: Arc<Exchanges>,
+    /// Corrects the times of arrival.
+    pub(crate) clock: ClockHistory,
 }
 
 impl LaneConfig {
@@ -131,8 +133,7 @@ impl LaneConfig {
             })
             .transpose()?;
         let now = stored.received.after(time.age(stored.received));
-        let (route, topic) = (&self.key.route, entry.topic.clone());
-        let mut outgoing = mapping::outgoing(stored, topic, route, &self.spec, limits, now)?;
+        let mut outgoing = self.map(entry, limits, now)?;
         outgoing.expires_in = outgoing.expires_in.into_iter().chain(until_max_age).min();
         Ok(outgoing)
     }
@@ -144,15 +145,44 @@ impl LaneConfig {
         limits: &ConnectionLimits,
         time: &AgeTracker,
     ) -> Result<Outgoing, MappingError> {
-        let (stored, route) = (&entry.message, &self.key.route);
+        let stored = &entry.message;
         let seconds = stored.message.properties.message_expiry.unwrap_or(0);
         let age = time
             .age(stored.received)
             .min(Duration::from_secs(seconds.saturating_sub(1).into()));
-        let (now, topic) = (stored.received.after(age), entry.topic.clone());
-        let mut outgoing = mapping::outgoing(stored, topic, route, &self.spec, limits, now)?;
+        let mut outgoing = self.map(entry, limits, stored.received.after(age))?;
         outgoing.expires_in = None;
         Ok(outgoing)
+    }
+
+    fn map(
+        &self,
+        entry: &LaneEntry,
+        limits: &ConnectionLimits,
+        now: Timestamp,
+    ) -> Result<Outgoing, MappingError> {
+        let stored = &*entry.message;
+        let received = self.clock.arrival(stored.id, stored.received);
+        let Envelope {
+            headers,
+            parameters,
+            ..
+        } = &self.spec.envelope;
+        let mut templates =
+            (headers.iter().chain(parameters).map(|(_, it)| it)).chain([&self.spec.topic]);
+        if !received.is_corrected && templates.any(|it| it.shows_arrival(stored)) {
+            self.clock.note_use(stored.id, &self.key);
+        }
+        // The topic may have the time of arrival in it.
+        let topic = entry.topic.clone().filter(|_| !received.is_corrected);
+        mapping::outgoing(
+            (stored, received),
+            topic,
+            &self.key.route,
+            &self.spec,
+            limits,
+            now,
+        )
     }
 
     /// Adds the annotations to a message that is about to be sent, if its packet has room for them.

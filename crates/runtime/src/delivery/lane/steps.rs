@@ -44,7 +44,10 @@ impl Lane {
         self.effects.push_back(LaneEffect::StepsRan);
         let mut run = match &config.steps {
             Some(steps) => StepPass::new(
-                &original,
+                (
+                    &original,
+                    config.clock.arrival(original.id, original.received),
+                ),
                 &config.memory.steps,
                 self.now(),
                 StepArrivalKind::Redriven,
@@ -52,7 +55,9 @@ impl Lane {
             .run(steps, false),
             None => StepRun::new(&original),
         };
-        let new_id = || MessageId::new(original.arrived(), rand::random());
+        let period = original.id.clock_period();
+        let new_id =
+            || MessageId::new(original.arrived(), rand::random()).with_clock_period(period);
         let messages = run.messages(&original, &new_id);
         if let Some(why) = self.obstacle(&original, &messages, usage) {
             return self.give_up(handle, Reason::StepFailed, Some(why));

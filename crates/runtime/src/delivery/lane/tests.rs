@@ -115,6 +115,7 @@ impl LaneHarness {
             annotate: None,
             memory: crate::memory::RuntimeMemory::new(bridge_core::MemoryBudget::default()),
             exchanges: Arc::default(),
+            clock: bridge_core::ClockHistory::NONE,
         };
         let share = Arc::new(SinkSession::default()).join(Arc::new(Notify::new()));
         let now = at(1);

@@ -140,9 +140,15 @@ condition_types! {
     /// The records of retained topics have recently reached their limit, and some were forgotten.
     RetainedRecordsFull "retained_records_full", Warning, "BridgeRetainedRecordsFull",
         "raise `limits.memory`; until then, an old retained message can come back on a two-way route, and a redriven one can lose its retain flag";
+    /// The clock of this machine is before a time that it has already shown (I42).
+    ClockBehind "clock_behind", Warning, "BridgeWrongClock",
+        "set the clock, for example with NTP; until then, the bridge believes the times of all devices; if the clock is right, stop the bridge, and delete the file `clock` in data_dir";
+    /// A binding has used the clock of this machine before it was corrected (I42).
+    ClockCorrected "clock_corrected", Warning, "BridgeWrongClock",
+        "run the command, if one is named; only if readings have reached the destination with the wrong times, also delete them there";
     /// The step `time` has recently read times that cannot be right.
     WrongClock "wrong_clock", Warning, "BridgeWrongClock",
-        "set the clocks of these devices, or correct `zone`, `unit` or `max_age` of the step `time`; if all devices are named, check the clock of the bridge";
+        "set the clocks of these devices, or correct `zone`, `unit` or `max_age` of the step `time`; if all devices are named, set the clock of this machine, and the bridge will say what to resend";
     /// A counter has recently had an outlier or a reset (I42).
     CounterJumped "counter_jumped", Warning, "BridgeWrongClock",
         "check these meters; the results of their windows count such readings in `outliers` and `resets`, and the increase needs no repair";

@@ -1,21 +1,64 @@
 //! The rules for steps whose state survives a restart: that state has one owner, who sees every message.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use bridge_config::Cursor;
-use bridge_core::Name;
-use bridge_runtime::{DurableStep, RouteSpec, StepSpec};
+use bridge_core::{Durability, Name, QoS, Step, StepError, StepInput, StepOutput, StepState};
+use bridge_runtime::{BindingSpec, DurableStep, RouteSpec, StepSpec};
 use bridge_transport_kit::{ConfiguredSession, Mode};
 
 use super::{PendingRoute, PendingRoutes};
 
+/// A step with [`Durability::Optional`] that gets no durable state.
+#[derive(Debug)]
+struct InMemory(Arc<dyn Step>);
+
+impl Step for InMemory {
+    fn apply(
+        &self,
+        input: &StepInput<'_>,
+        state: &mut dyn StepState,
+    ) -> Result<StepOutput, StepError> {
+        self.0.apply(input, state)
+    }
+
+    fn splits(&self) -> bool {
+        self.0.splits()
+    }
+
+    fn outputs_arrival(&self, input: &StepInput<'_>) -> bool {
+        self.0.outputs_arrival(input)
+    }
+
+    fn files_digest(&self) -> &[u8] {
+        self.0.files_digest()
+    }
+}
+
 impl PendingRoutes<'_> {
     pub(in crate::config) fn check_durable_steps(
-        &self,
+        &mut self,
         sessions: &BTreeMap<Name, ConfiguredSession>,
         has_shared_store: bool,
     ) {
         let mut queues = BTreeMap::new();
+        for pending in &mut self.routes {
+            let source = sessions.get(&pending.spec.source);
+            let identity = source.and_then(|it| it.identity.as_ref());
+            let is_exclusive = identity.is_some_and(|it| it.mode == Mode::Exclusive);
+            // Durable state would cost a route its exactly-once delivery (I39).
+            let has_mqtt_sink = |it: &BindingSpec| {
+                sessions
+                    .get(&it.sink)
+                    .is_some_and(|it| it.identity.is_some())
+            };
+            let is_qos_2 = (pending.spec.subscriptions.iter()).any(|it| it.qos == QoS::ExactlyOnce)
+                && pending.spec.bindings.iter().any(has_mqtt_sink);
+            if pending.spec.is_shared() || is_exclusive != has_shared_store || is_qos_2 {
+                keep_optional_state_in_memory(&mut pending.spec);
+            }
+        }
         for pending in &self.routes {
             let route = &pending.spec;
             let steps = route.durable_steps();
@@ -81,6 +124,15 @@ impl<'a> PendingRoute<'a> {
         let own = self.source.root().at("routes").at(self.spec.name.as_str());
         let owner = step.binding.and_then(|at| self.bindings.get(at));
         owner.unwrap_or(&own).at("steps").item(step.index)
+    }
+}
+
+fn keep_optional_state_in_memory(route: &mut RouteSpec) {
+    let of_bindings = route.bindings.iter_mut().flat_map(|it| &mut it.steps);
+    for spec in route.steps.iter_mut().chain(of_bindings) {
+        if spec.step.durability() == Durability::Optional {
+            spec.step = Arc::new(InMemory(spec.step.clone()));
+        }
     }
 }
 

@@ -10,6 +10,8 @@ use super::BrokerRefusal;
 /// The past events of a broker.
 #[derive(Debug, Clone, Default)]
 pub struct Record {
+    /// For each power cut, the messages that were neither saved nor acknowledged.
+    pub lost_in_power_cuts: Vec<Vec<u64>>,
     /// The messages that clients have published here, in order. A repeated QoS 2 message is listed
     /// only once.
     pub arrivals: Vec<Arrival>,

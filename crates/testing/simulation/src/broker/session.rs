@@ -23,6 +23,8 @@ pub(super) struct BrokerSession {
     waiting: VecDeque<(Instant, RawPublish)>,
     /// Messages that were sent but not completely acknowledged, in the order of sending.
     open: VecDeque<OpenExchange>,
+    /// The unacknowledged messages at the last save.
+    saved: Vec<RawPublish>,
     last_id: u16,
     /// QoS 2 messages from the client for which it has not sent a PUBREL yet.
     pub(super) unreleased: BTreeMap<u16, Option<RawPublish>>,
@@ -59,6 +61,7 @@ impl BrokerSession {
             filters: BTreeMap::new(),
             waiting: VecDeque::new(),
             open: VecDeque::new(),
+            saved: Vec::new(),
             last_id: 0,
             unreleased: BTreeMap::new(),
             expiry: Duration::ZERO,
@@ -84,6 +87,11 @@ impl BrokerSession {
 
     /// The numbers of the messages that the client has not acknowledged.
     pub(super) fn unacknowledged(&self) -> impl Iterator<Item = u64> {
+        self.messages()
+            .filter_map(|publish| number_of(&publish.payload))
+    }
+
+    fn messages(&self) -> impl Iterator<Item = &RawPublish> {
         let unanswered = |open: &&OpenExchange| {
             matches!(open.stage, InFlightStage::Unsent | InFlightStage::Sent)
         };
@@ -92,8 +100,30 @@ impl BrokerSession {
             .iter()
             .filter(unanswered)
             .map(|open| &open.publish);
-        let all = open.chain(self.waiting.iter().map(|(_, publish)| publish));
-        all.filter_map(|publish| number_of(&publish.payload))
+        open.chain(self.waiting.iter().map(|(_, publish)| publish))
+    }
+
+    pub(super) fn save(&mut self) {
+        self.saved = self.messages().cloned().collect();
+    }
+
+    /// Forgets which of the saved messages were sent. Returns the numbers of the later messages that are lost.
+    pub(super) fn return_to_save(&mut self) -> Vec<u64> {
+        let is_saved =
+            |number: &u64| (self.saved.iter()).any(|it| number_of(&it.payload) == Some(*number));
+        let lost = self.unacknowledged().filter(|it| !is_saved(it)).collect();
+        let as_new = |it: &RawPublish| {
+            (
+                Instant::now(),
+                RawPublish {
+                    dup: false,
+                    ..it.clone()
+                },
+            )
+        };
+        self.waiting = self.saved.iter().map(as_new).collect();
+        self.open.clear();
+        lost
     }
 
     /// Ends the session. Its unacknowledged messages are lost.

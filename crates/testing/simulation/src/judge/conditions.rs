@@ -235,6 +235,9 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
             refusal || plan.max_packet_size.is_some() || plan.bottleneck.is_some()
         }
         Type::CounterJumped => plan.meters.is_some(),
+        Type::ClockBehind | Type::ClockCorrected => {
+            plan.has(|trouble| matches!(trouble, Trouble::Jump(_) | Trouble::GatewayPowerCut(_)))
+        }
         Type::StoreDamaged => plan.has(|trouble| *trouble == Trouble::PowerCut(true)),
         Type::QueueUnattended => is_stranded || plan.shared && within(SOON, &restarts),
         Type::MemberAway => plan.spare && within(SOON, &restarts),

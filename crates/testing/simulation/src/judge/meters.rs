@@ -18,6 +18,7 @@ use crate::plan::{Plan, SOURCE, Trouble};
 use crate::surroundings::Surroundings;
 
 /// One published reading.
+#[derive(Clone)]
 struct Published {
     number: u64,
     /// `None` if the clock of its device is wrong.
@@ -50,7 +51,8 @@ pub fn judge_meters(plan: &Plan, bridges: &[Bridge], around: &Surroundings) -> V
             });
         }
     }
-    let sent = around.brokers[SOURCE].with_record(|it| it.sent.clone());
+    let (sent, lost) =
+        around.brokers[SOURCE].with_record(|it| (it.sent.clone(), it.lost_in_power_cuts.clone()));
     let is_undisturbed = !plan.has(|trouble| trouble.host().is_none_or(|host| host == SOURCE));
     // An hour that the clocks show twice is outside of I38, if the step has lost what it remembers.
     meters.retain(|topic, _| is_undisturbed || *topic != LOCAL_METER);
@@ -75,21 +77,25 @@ pub fn judge_meters(plan: &Plan, bridges: &[Bridge], around: &Surroundings) -> V
             let results = results(&format!("{NODE}NDATA/plc"));
             find(NODE, wrong_names(plan, &results, is_undisturbed), None);
         }
-        for (topic, published) in &meters {
-            let problems = match job {
-                MeterJob::Forward | MeterJob::Sparkplug => continue,
-                MeterJob::Limit => wrong_alarms(topic, published, &results(topic)),
+        let has_results = !matches!(job, MeterJob::Forward | MeterJob::Sparkplug);
+        for (topic, published) in meters.iter().filter(|_| has_results) {
+            let possible = possibly_counted(published, &lost, |number| sent.contains_key(&number));
+            let results = results(topic);
+            let problems = possible.iter().map(|published| match job {
+                MeterJob::Limit => wrong_alarms(topic, published, &results),
                 // The timers of a retired route end with it.
-                MeterJob::Silence => wrong_silences(&results(topic), !setup.retires),
-                _ => wrong_windows(job, published, &results(topic), |number| {
+                MeterJob::Silence => wrong_silences(&results, !setup.retires),
+                _ => wrong_windows(job, published, &results, |number| {
                     sent.get(&number).map_or(0, Vec::len)
                 }),
-            };
+            });
+            let problems = problems.min_by_key(Vec::len).unwrap_or_default();
             // If the power is cut during the write of a batch, only its later part may remain on disk. Then all its
             // changes come again, and these copies have to be right.
             let is_right_in_the_end = job == MeterJob::Limit
-                && plan.has(|trouble| matches!(trouble, Trouble::PowerCut(_)))
-                && wrong_alarms(topic, published, &last_copies(arrivals(topic))).is_empty();
+                && plan.has(|it| matches!(it, Trouble::PowerCut(_) | Trouble::GatewayPowerCut(_)))
+                && (possible.iter())
+                    .any(|it| wrong_alarms(topic, it, &last_copies(arrivals(topic))).is_empty());
             find(
                 topic,
                 problems,
@@ -106,6 +112,33 @@ pub fn judge_meters(plan: &Plan, bridges: &[Bridge], around: &Surroundings) -> V
         findings.extend(retiring.map(|it| Finding::new("I33", format!("in the end: {it}"))));
     }
     findings
+}
+
+/// Each list of readings that the bridge may have counted. Of the readings that the source has `lost` in a power
+/// cut, the bridge may have stored the first few, if they were sent.
+fn possibly_counted(
+    published: &[Published],
+    lost: &[Vec<u64>],
+    was_sent: impl Fn(u64) -> bool,
+) -> Vec<Vec<Published>> {
+    let mut possible = vec![published.to_vec()];
+    for lost in lost {
+        let own = published
+            .iter()
+            .map(|it| it.number)
+            .filter(|it| lost.contains(it));
+        let own: Vec<_> = own.collect();
+        let most = own.iter().take_while(|it| was_sent(**it)).count();
+        let without = |(all, stored): (&Vec<Published>, usize)| {
+            let counted = all.iter().filter(|it| !own[stored..].contains(&it.number));
+            counted.cloned().collect()
+        };
+        let choices = possible
+            .iter()
+            .flat_map(|all| (0..=most).map(move |stored| (all, stored)));
+        possible = choices.map(without).collect();
+    }
+    possible
 }
 
 /// A result may arrive twice.

@@ -4,6 +4,7 @@
 //! The judge takes the right time from `u`, which is `null` if the clock of the device is wrong. It takes the
 //! true count from `w`, which is `null` if the counter shows a false one.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,7 +22,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{BEFORE, BINDINGS, Bottleneck, Draw, Fault, Plan, SOURCE, Trouble, WAY_BACK};
 use crate::clock::BEGINNING;
-use crate::network::Link;
+use crate::network::{Direction, Link};
 
 /// The first seed of these worlds.
 pub const METERING: u64 = 5_000_000_000;
@@ -45,6 +46,10 @@ pub struct MeterSetup {
     pub jobs: [MeterJob; 3],
     /// Whether the route is retired at the end. Then no timer closes its last windows.
     pub retires: bool,
+    /// Whether the bridge and its source run on one machine without a clock. Equal readings are then declared to
+    /// be duplicates.
+    #[serde(default)]
+    pub is_gateway: bool,
 }
 
 /// What the steps of one binding do.
@@ -67,7 +72,8 @@ pub enum MeterJob {
 }
 
 impl Plan {
-    /// An ordinary world in which nothing is refused or dropped, and the clock of the bridge is right.
+    /// An ordinary world in which nothing is refused or dropped. Every third one is a gateway, and in the others
+    /// the clock of the bridge is right.
     pub(super) fn with_meters(seed: u64) -> Self {
         use MeterJob::{Forward, Increase, Level, Limit, Silence, Sparkplug, Sums};
         let mut draw = Draw(SeededRng::new(seed));
@@ -75,6 +81,8 @@ impl Plan {
         let ordinary = (seed % WAY_BACK..u64::MAX).find(is_ordinary);
         let mut plan = Self::of(ordinary.unwrap_or_default() % WAY_BACK);
         // Replicas need an exclusive source and a shared queue for these steps.
+        let is_gateway = seed.is_multiple_of(3);
+        plan.shared &= !is_gateway;
         (plan.seed, plan.pair, plan.ephemeral) = (seed, plan.shared, false);
         (plan.disk_budget, plan.max_packet_size) = (None, None);
         plan.source_limit = 100_000;
@@ -99,16 +107,29 @@ impl Plan {
             fault.at = Duration::from_millis(millis(fault.at) % span);
         }
         plan.faults.extend(draw.stop_behind_a_full_queue(span));
+        let mut power_cuts = Vec::new();
+        for half in (0..2).filter(|_| is_gateway) {
+            let (faults, period) = draw.power_cut(half * span / 2..(half + 1) * span / 2);
+            plan.faults.extend(faults);
+            power_cuts.push(period);
+        }
         plan.faults.sort_by_key(|fault| fault.at);
         let all = [Sums, Sums, Increase, Level, Limit, Silence, Sparkplug];
         let first = draw.pick(&[Forward, Forward, Sums]);
         plan.meters = Some(MeterSetup {
             jobs: [first, draw.pick(&all), draw.pick(&all)],
             retires: draw.one_in(4),
+            is_gateway,
         });
         let mut messages = [draw.node(span), draw.local_meter(span)].concat();
         for meter in 0..draw.between(2, 5) {
-            messages.extend(draw.meter(meter, span));
+            // While its own clock is wrong, the bridge cannot tell which device has a wrong one.
+            let meter = if is_gateway { 2 * meter } else { meter };
+            messages.extend(draw.meter(meter, span, &power_cuts));
+        }
+        // QoS 2 promises nothing if the broker loses its state.
+        for (_, publish) in messages.iter_mut().filter(|_| is_gateway) {
+            publish.qos = publish.qos.min(1);
         }
         if draw.one_in(4) {
             // A burst of other messages blocks a slow line for longer than `SILENT_AFTER`.
@@ -148,9 +169,42 @@ impl Draw {
         self.pick(&[both, Vec::new()])
     }
 
+    /// A power cut of the gateway that begins within `period`, and the correction of its clock. Also returns the time in
+    /// which readings can be lost.
+    fn power_cut(&mut self, period: Range<u64>) -> ([Fault; 4], Range<u64>) {
+        let fault = |at, lasts, trouble| Fault {
+            at: Duration::from_millis(at),
+            lasts: Duration::from_millis(lasts),
+            trouble,
+        };
+        let held = self.between(period.start, period.end - 25_000);
+        let saved = held + self.between(0, 4_000);
+        let (cut, lasts) = (saved + self.between(1, 8_000), self.between(1_000, 10_000));
+        let behind = self.pick(&[180, 3 * 3_600, 3 * 365 * 86_400, 25 * 365 * 86_400]);
+        let corrected = cut + lasts + self.between(1, 120_000);
+        let faults = [
+            // The source saves readings that the bridge has counted, because their acknowledgements are late.
+            fault(
+                held,
+                saved - held + 1,
+                Trouble::Held(SOURCE, Direction::ToBroker),
+            ),
+            fault(saved, 0, Trouble::SourceSaves),
+            fault(cut, lasts, Trouble::GatewayPowerCut(behind)),
+            fault(corrected, 0, Trouble::Jump(behind)),
+        ];
+        // The end of a process can delay the later faults.
+        (faults, saved.saturating_sub(30_000)..cut + 120_000)
+    }
+
     /// A meter with an odd number has late readings, equal ones, and some with a wrong clock. The others show a false
-    /// count now and then, and may be reset once.
-    fn meter(&mut self, meter: u64, span: u64) -> Vec<(u64, RawPublish)> {
+    /// count now and then, and may be reset once, but not within `power_cuts`.
+    fn meter(
+        &mut self,
+        meter: u64,
+        span: u64,
+        power_cuts: &[Range<u64>],
+    ) -> Vec<(u64, RawPublish)> {
         let is_orderly = meter.is_multiple_of(2);
         let kind = if is_orderly { ORDERLY_METERS } else { "t/odd" };
         let (mut all, mut at, mut at_reset) = (Vec::new(), 0, 0);
@@ -160,6 +214,7 @@ impl Draw {
             let count = true_count(at.cast_signed());
             // The readings around a false count and a reset are right.
             let may_jump = is_orderly && all.len() % 5 == 4 && at + 30_000 < span;
+            let may_jump = may_jump && !power_cuts.iter().any(|it| it.contains(&at));
             let false_count = self.pick(&[Some(0), Some(99_999_999), None, None]);
             let false_count = false_count.filter(|_| may_jump);
             if may_jump && false_count.is_none() && at_reset == 0 && self.one_in(5) {
@@ -268,6 +323,11 @@ impl MeterSetup {
         let filter = |text: &str| named("filter", Filter::new(jq(text)).unwrap());
         let transform = |text| named("transform", Transform::new(jq(text)).unwrap());
         let is_alarm = matches!(job, MeterJob::Limit | MeterJob::Silence);
+        let duplicates = if self.is_gateway || job == MeterJob::Increase {
+            DuplicatePolicy::Drop
+        } else {
+            DuplicatePolicy::Count
+        };
         let last = match job {
             MeterJob::Forward => return Vec::new(),
             MeterJob::Sparkplug => {
@@ -292,7 +352,7 @@ impl MeterSetup {
                     delay: None,
                     silent_after: (!has_limit).then_some(SILENT_AFTER),
                     key: None,
-                    duplicates: DuplicatePolicy::Count,
+                    duplicates,
                     id: None,
                 });
                 named("alarm", alarm.unwrap())
@@ -308,11 +368,7 @@ impl MeterSetup {
                         _ => ReadingKind::Sample,
                     },
                     lateness: None,
-                    duplicates: if is_counter {
-                        DuplicatePolicy::Drop
-                    } else {
-                        DuplicatePolicy::Count
-                    },
+                    duplicates,
                     forget_after: Duration::from_secs(86_400),
                     value: jq(if is_counter { ".c" } else { ".v" }),
                     key: None,

@@ -11,6 +11,10 @@ pub(crate) const PREFIX: &str = "meters/";
 /// The messages of this many devices are readings. Those with an odd number have some that are late.
 pub(crate) const METERS: usize = 4;
 pub(crate) const WINDOW_MILLIS: i64 = 60_000;
+/// The true time at which a gateway starts, in seconds. No reading of a run is ahead of it.
+pub(crate) const GATEWAY_TIME: i64 = 1_700_003_600;
+/// On a gateway, one message in so many has the false count 0. These are readings of the meter 0.
+const FALSE_COUNTS: usize = 970;
 const COUNTERS_BEGIN: i64 = 1_699_999_000_000;
 const VALUE: &str = "((.n * 7919) % 100000) / 1000";
 const TIME: &str =
@@ -34,8 +38,14 @@ pub(crate) fn count_of(MeterReading { millis, .. }: MeterReading) -> MeterReadin
     }
 }
 
+/// Whether this message has a false count on a gateway.
+pub(crate) const fn has_false_count(number: usize) -> bool {
+    number % FALSE_COUNTS == 500
+}
+
 /// The name and the settings of each binding.
-pub(crate) fn bindings() -> [(&'static str, Value); 4] {
+pub(crate) fn bindings(is_gateway: bool) -> [(&'static str, Value); 4] {
+    let duplicates = if is_gateway { "drop" } else { "count" };
     let binding = |name, last: Value| {
         let filter = json!({ "filter": format!(".n % 10 < {METERS}") });
         let time = json!({ "time": { "from": TIME, "max_age": "36500d" } });
@@ -49,12 +59,13 @@ pub(crate) fn bindings() -> [(&'static str, Value); 4] {
     // While a route moves, the backlog of its old session comes late.
     let count =
         format!("{TIME} - {COUNTERS_BEGIN} | (1000000 + . + (. / 7000 | floor) * 5000) / 1000");
+    let count = format!("if {is_gateway} and .n % {FALSE_COUNTS} == 500 then 0 else {count} end");
     let aggregate = |kind| {
         let value = if kind == "counter" { &count } else { VALUE };
-        let settings = json!({ "every": "1m", "value": value, "kind": kind, "idle": "1s", "lateness": "100m" });
+        let settings = json!({ "every": "1m", "value": value, "kind": kind, "idle": "1s", "lateness": "100m", "duplicates": duplicates });
         binding(kind, json!({ "aggregate": settings }))
     };
-    let alarm = json!({ "raise": format!("{VALUE} > 90"), "clear": format!("{VALUE} < 10") });
+    let alarm = json!({ "raise": format!("{VALUE} > 90"), "clear": format!("{VALUE} < 10"), "duplicates": duplicates });
     let [sample, counter, level] = ["sample", "counter", "level"].map(aggregate);
     [
         sample,

@@ -48,7 +48,7 @@ pub(crate) struct TimedFault {
 /// What goes wrong.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum FaultKind {
-    /// SIGKILL, and a start at the end. Mosquitto loses all its data
+    /// SIGKILL, and a start at the end. Mosquitto loses all its data; on a gateway, it returns to its last save
     Kill,
     /// SIGTERM, and a start at the end
     Stop,
@@ -80,6 +80,8 @@ pub enum FaultKind {
     Rename,
     /// An operator retires the binding, and adds a successor
     Replace,
+    /// The clock of a gateway is behind, and is corrected at the end
+    OldClock,
 }
 
 /// A line of a scenario that cannot be used.
@@ -96,6 +98,7 @@ impl FaultKind {
             Self::Flap => Some("ms"),
             Self::Narrow => Some("kbit/s"),
             Self::Large => Some("kB"),
+            Self::OldClock => Some("min"),
             _ => None,
         }
     }
@@ -127,6 +130,7 @@ impl FaultKind {
         let is_receiver = profile.flows().iter().any(|flow| flow.to == node);
         let possible = match self {
             Self::Reload => node.is_bridge(),
+            Self::OldClock => (profile, node) == (Profile::Gateway, Node::Bridge),
             Self::Pause => node == Node::Bridge || (node == Node::Peer && profile.has_replicas()),
             // Both replicas get the edit. A two-way route cannot move, and no receiver sees the bundles.
             Self::Move | Self::Rename | Self::Replace => {

@@ -58,6 +58,8 @@ pub enum Profile {
     Connections,
     /// Like replicas, with QoS 2
     Qos2Replicas,
+    /// Like meters. The bridge and its source lose their power together, and the clock starts behind
+    Gateway,
 }
 
 /// A process of a run. The bridge reaches each server over a line of its own.
@@ -116,7 +118,7 @@ impl Profile {
     }
 
     pub(crate) const fn has_meters(self) -> bool {
-        matches!(self, Self::Meters | Self::MeterReplicas)
+        matches!(self, Self::Meters | Self::MeterReplicas | Self::Gateway)
     }
 
     pub(crate) const fn is_mqtt(self, node: Node) -> bool {
@@ -136,9 +138,10 @@ impl Profile {
         }
     }
 
-    /// Whether the protocols on the way can carry the retain flag of a live message.
+    /// Whether the protocols on the way can carry the retain flag of a live message. A gateway has no retained
+    /// messages, because its broker would return to older ones.
     pub(crate) fn carries_retained(self) -> bool {
-        self.is_mqtt(Node::Cloud) && self != Self::Mqtt311
+        self.is_mqtt(Node::Cloud) && !matches!(self, Self::Mqtt311 | Self::Gateway)
     }
 
     pub(crate) fn qos(self) -> u8 {
@@ -233,7 +236,7 @@ impl Profile {
             up["from"]["qos"] = json!(2);
         }
         match self {
-            Self::Plain | Self::Qos2 | Self::Meters => {}
+            Self::Plain | Self::Qos2 | Self::Meters | Self::Gateway => {}
             Self::Mqtt311 => {
                 sessions["plant"]["protocol"] = json!("3.1.1");
                 sessions["cloud"]["protocol"] = json!("3.1.1");
@@ -326,7 +329,10 @@ impl Profile {
                     json!({ "session": "cloud", "table": "readings", "columns": columns });
             }
         }
-        for (name, binding) in meters::bindings().into_iter().filter(|_| self.has_meters()) {
+        for (name, binding) in meters::bindings(self == Self::Gateway)
+            .into_iter()
+            .filter(|_| self.has_meters())
+        {
             routes["up"]["bindings"][name] = binding;
         }
         config["sessions"] = sessions;

@@ -9,7 +9,7 @@ use bridge_queue::{Journal, JournalOptions};
 use bridge_runtime::ConditionType as Type;
 use bridge_testkit::systems::HttpApp;
 use bridge_testkit::{
-    Behaviour, Mosquitto, RawClient, RawPublish, ScriptedBroker, TestConfig, wait_for,
+    Behaviour, Mosquitto, RawClient, RawPublish, ScriptedBroker, ShiftedClock, TestConfig, wait_for,
 };
 
 use super::views::{Views, admin_section, command, with_admin};
@@ -32,6 +32,7 @@ pub(super) async fn all(views: &Views) {
         lowered_qos(views),
         too_many_retained_topics(views),
         steps(views),
+        own_clock(views),
     );
 }
 
@@ -299,6 +300,25 @@ async fn steps(views: &Views) {
         .await;
     views
         .show(&env.bridge, Type::CounterJumped, "is left out: t/meter")
+        .await;
+}
+
+/// The machine has booted in 2001, and gets the right time later.
+async fn own_clock(views: &Views) {
+    let clock = ShiftedClock::showing(1_000_000_000);
+    let steps = "steps: [transform: $received]";
+    let builder = Fixture::builder(|config| with_admin(config).route(steps));
+    let builder = builder.process(|process| clock.apply_to(process));
+    let env = builder.between_persistent_brokers().await;
+    env.publish(numbers("t/a", 1)).await;
+    env.drained(1).await;
+    views
+        .show(&env.bridge, Type::ClockBehind, "is behind")
+        .await;
+    clock.jump(800_000_000);
+    views.end(&env.bridge, Type::ClockBehind).await;
+    views
+        .show(&env.bridge, Type::ClockCorrected, "all/out has used it")
         .await;
 }
 

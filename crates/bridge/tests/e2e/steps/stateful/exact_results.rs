@@ -241,29 +241,81 @@ async fn i38_a_resend_sends_no_window_that_has_begun_before_the_archive() {
     assert_says(&said.all(), &["incomplete_windows"]);
 }
 
-/// The book lists this under "Known failures". When it is corrected, the second point comes again unchanged.
+/// With QoS 2 to a broker, `influx_line` would keep its state only in memory.
+async fn with_qos_1(steps: &str) -> Fixture {
+    let builder = Fixture::builder(|config| config.route(steps).top(ARCHIVE));
+    builder
+        .replace("qos: 2", "qos: 1")
+        .between_persistent_brokers()
+        .await
+}
+
 #[tokio::test]
-async fn known_failure_a_resend_of_one_of_two_readings_with_one_time_overwrites_the_other_point() {
+async fn readings_with_one_time_keep_their_points_after_a_kill_a_restart_and_a_resend() {
     let steps = "steps: [time: .t, influx_line: { measurement: m, fields: '{v}' }]";
-    let env = Fixture::start(|config| config.route(steps).top(ARCHIVE)).await;
+    let mut env = with_qos_1(steps).await;
     let mut receiver = env.subscriber().await;
-    let mut expect = async |value: u64, nanoseconds: u64| {
-        let point = receiver.recv(TIMEOUT).await.unwrap();
-        assert_eq!(
-            point.text(),
-            format!("m v={value} {}{nanoseconds:09}", *FIRST)
-        );
-    };
-    env.publish([reading(0, 1), reading(0, 2)]).await;
-    expect(1, 0).await;
-    expect(2, 1).await;
-    env.run("resend --where .v==2 --binding all/out --yes")
+    let point = |value: u64, nanoseconds: u64| format!("m v={value} {}{nanoseconds:09}", *FIRST);
+    let values = [1, 0, 1, 0, 2, 0];
+    let points: Vec<_> = values
+        .into_iter()
+        .zip(0..)
+        .map(|(value, at)| point(value, at))
+        .collect();
+    for (at, value) in values.into_iter().enumerate() {
+        env.publish([reading(0, value)]).await;
+        // A kill may repeat an earlier point.
+        loop {
+            let got = receiver.recv(TIMEOUT).await.unwrap().text().to_owned();
+            assert!(points[..=at].contains(&got), "{got} is not in {points:?}");
+            if got == points[at] {
+                break;
+            }
+        }
+        if at == 0 {
+            // The search waits until the archive has the reading.
+            env.run("find --text v").await;
+            env.bridge.kill().await;
+            env.start_again().await;
+        } else if at == 2 {
+            env.restart().await;
+        }
+    }
+    // The kill has left a gap in the archive.
+    let said = env
+        .ask("resend --where .v==2 --binding all/out --yes")
         .await;
-    expect(2, 0).await;
-    // A resend of both readings repairs the points.
-    env.run("resend t/a --binding all/out --yes").await;
-    expect(1, 0).await;
-    expect(2, 1).await;
+    assert_says(&said.all(), &["1 of 1 resent"]);
+    assert_eq!(receiver.recv(TIMEOUT).await.unwrap().text(), point(2, 4));
+}
+
+#[tokio::test]
+async fn redriven_readings_with_one_time_get_points_of_their_own_and_a_removed_step_leaves_no_queue()
+ {
+    let steps = "steps: [time: .t, influx_line: { measurement: m, fields: '{v: (.v | if . > 1 then error end)}' }]";
+    let mut env = with_qos_1(steps).await;
+    let mut receiver = env.subscriber().await;
+    let mut expect = async |value: u64| {
+        let point = format!("m v={value} {}{:09}", *FIRST, value - 1);
+        assert_eq!(receiver.recv(TIMEOUT).await.unwrap().text(), point);
+    };
+    env.publish([1, 2, 3].map(|value| reading(0, value))).await;
+    expect(1).await;
+    env.until_metric("bridge_dead_letters", &[], 2).await;
+
+    env.replace(". > 1", "false");
+    env.run("reload").await;
+    env.run("dead-letters redrive --all --yes").await;
+    env.publish([reading(0, 4)]).await;
+    for value in 2..=4 {
+        expect(value).await;
+    }
+
+    env.replace(&steps.replace(". > 1", "false"), "");
+    env.run("reload").await;
+    env.restart().await;
+    let status = env.run("status").await;
+    assert!(!status.contains("claims"), "{status}");
 }
 
 #[tokio::test]

@@ -20,6 +20,8 @@ use crate::chaos::profile::{MessageFlow, Node, OPERATED_BINDING, Profile, name};
 
 /// Two observations of one event may be this far apart on a busy machine.
 const MARGIN: Duration = Duration::from_secs(2);
+/// The most time between two saves of the broker of a gateway. With `autosave_interval 1`, Mosquitto needs two seconds.
+const SAVE_INTERVAL: Duration = Duration::from_millis(2_200);
 /// After a fault, the bridge may take this long to give up the connection that it has hit.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(25);
 /// RabbitMQ gives up a silent connection within this time.
@@ -256,6 +258,12 @@ impl<'a> FlowJudge<'a> {
                 format_args!("{}, after {}", self.describe(*number), highest.overall),
             );
         }
+    }
+
+    /// Whether `fault` lets the source return to its last save.
+    fn is_power_cut(&self, fault: &TimedFault) -> bool {
+        (self.plan.profile, fault.kind, fault.node)
+            == (Profile::Gateway, FaultKind::Kill, Node::Plant)
     }
 
     /// Whether RabbitMQ may have kept this message for a silent connection, and the bridge was restarted
@@ -559,6 +567,7 @@ fn interruptions(fault: &TimedFault) -> u64 {
         // These end no connection, but fetch the retained messages at their start and at their end.
         FaultKind::Move | FaultKind::Replace => 2,
         FaultKind::Narrow
+        | FaultKind::OldClock
         | FaultKind::Large
         | FaultKind::Deny
         | FaultKind::DiskFull

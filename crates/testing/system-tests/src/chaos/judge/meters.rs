@@ -9,9 +9,10 @@ use bridge_testkit::readings::{
 use serde_json::Value;
 
 use crate::chaos::history::RunHistory;
-use crate::chaos::meters::{METERS, PREFIX, WINDOW_MILLIS, count_of, reading};
+use crate::chaos::meters::{METERS, PREFIX, WINDOW_MILLIS, count_of, has_false_count, reading};
 use crate::chaos::plan::{ChaosPlan, FaultKind};
 use crate::chaos::profile::Node;
+use crate::chaos::profile::Profile;
 
 /// The results that differ from those of the readings that the bridge has acknowledged.
 pub(super) fn wrong_results(plan: &ChaosPlan, history: &RunHistory) -> Vec<String> {
@@ -22,6 +23,10 @@ pub(super) fn wrong_results(plan: &ChaosPlan, history: &RunHistory) -> Vec<Strin
         // The source has lost the others, and the bridge may or may not have counted them.
         let (taken, doubtful): (Vec<_>, Vec<_>) =
             own.partition(|(_, it)| it.acknowledged.is_some());
+        let false_counts = taken
+            .iter()
+            .filter(|(number, _)| plan.profile == Profile::Gateway && has_false_count(**number));
+        let false_counts: Vec<_> = false_counts.map(|(number, _)| reading(**number)).collect();
         let [taken, doubtful] = [taken, doubtful].map(|all| {
             all.into_iter()
                 .map(|(number, _)| reading(*number))
@@ -37,7 +42,7 @@ pub(super) fn wrong_results(plan: &ChaosPlan, history: &RunHistory) -> Vec<Strin
                 .collect()
         };
         let mut compare =
-            |binding, right: fn(&[MeterReading], i64) -> WindowNumbers, fields: &[&str]| {
+            |binding, right: &dyn Fn(&[MeterReading], i64) -> WindowNumbers, fields: &[&str]| {
                 let mut expected = right(&taken, WINDOW_MILLIS);
                 let mut got = final_numbers(&results(binding), fields);
                 for maybe in &doubtful {
@@ -53,15 +58,13 @@ pub(super) fn wrong_results(plan: &ChaosPlan, history: &RunHistory) -> Vec<Strin
                 let different = differences(&expected, &got).into_iter();
                 problems.extend(different.map(|it| format!("{binding} of meter {meter}: {it}")));
             };
-        compare("sample", sums, &["count", "sum", "min", "max"]);
+        compare("sample", &sums, &["count", "sum", "min", "max"]);
         let of_counts = |readings: &[MeterReading], length| {
-            increases(
-                &readings.iter().copied().map(count_of).collect::<Vec<_>>(),
-                length,
-            )
+            let good = readings.iter().filter(|it| !false_counts.contains(it));
+            increases(&good.copied().map(count_of).collect::<Vec<_>>(), length)
         };
-        compare("counter", of_counts, &["increase"]);
-        compare("level", means_over_time, &["mean"]);
+        compare("counter", &of_counts, &["increase"]);
+        compare("level", &means_over_time, &["mean"]);
         let has_moved = history.faults.iter().any(|it| it.kind == FaultKind::Move);
         if meter % 2 == 0 && doubtful.is_empty() && !has_moved {
             let changes = alarm_changes(&taken, 90_000, 10_000).into_iter();

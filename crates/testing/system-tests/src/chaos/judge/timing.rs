@@ -21,9 +21,12 @@ const SILENT_CONNECTION: Duration = Duration::from_secs(180);
 /// The time to report an outage: 7 s to notice a silent source, and the 5 s of I32.
 const REPORT: Duration = Duration::from_secs(12);
 /// These conditions tell of earlier events, and do not report an outage.
-pub(super) const PAST_EVENTS: [&str; 7] = [
+pub(super) const PAST_EVENTS: [&str; 10] = [
     "client_id_taken",
+    "clock_behind",
+    "clock_corrected",
     "connection_unstable",
+    "counter_jumped",
     "dead_letters",
     "messages_deferred",
     "messages_dropped",
@@ -86,6 +89,7 @@ pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judg
         let away = |fault: &TimedFault| {
             (fault.node.is_bridge() || fault.node == Node::Database && fault != outage)
                 && !fault.kind.is_operation()
+                && fault.kind != FaultKind::OldClock
                 && fault.start < until
                 && outage.start < fault.end + REPORT
         };

@@ -33,6 +33,9 @@ impl ChaosPlan {
             .flat_map(|kind| profile.nodes().iter().map(|node| (*kind, *node)))
             .filter(|(kind, node)| kind.is_possible(profile, *node))
             .collect();
+        if profile == Profile::Gateway {
+            plan.add_power_cuts(rng, length);
+        }
         for _ in 0..(2 + rng.below(4)).min(possible.len() as u64) {
             let (kind, node) = pick(rng, &possible);
             let mut start = Duration::from_secs(1) + up_to(rng, length / 3);
@@ -69,6 +72,32 @@ impl ChaosPlan {
         plan
     }
 
+    /// The bridge and its source end together, and return with an old clock.
+    fn add_power_cuts(&mut self, rng: &mut SeededRng, length: Duration) {
+        let mut start = Duration::from_secs(3) + up_to(rng, length / 3);
+        while start < length {
+            let end = start + up_to(rng, Duration::from_secs(5));
+            let corrected = end + Duration::from_secs(3) + up_to(rng, length / 4);
+            for (kind, node, end) in [
+                (FaultKind::Kill, Node::Plant, end),
+                (FaultKind::Kill, Node::Bridge, end),
+                (FaultKind::OldClock, Node::Bridge, corrected),
+            ] {
+                self.add(
+                    rng,
+                    TimedFault {
+                        start,
+                        end,
+                        kind,
+                        node,
+                        amount: 0,
+                    },
+                );
+            }
+            start = corrected + Duration::from_secs(1) + up_to(rng, length / 2);
+        }
+    }
+
     fn add(&mut self, rng: &mut SeededRng, mut fault: TimedFault) {
         let collides = |other: &TimedFault| {
             other.excludes(&fault) && other.start <= fault.end && fault.start <= other.end
@@ -80,6 +109,7 @@ impl ChaosPlan {
             FaultKind::Flap => pick(rng, &[1_200, 2_000, 2_000, 4_000, 10_000]),
             FaultKind::Narrow => pick(rng, &[64, 160, 512]),
             FaultKind::Large => pick(rng, &[30, 120, 250]),
+            FaultKind::OldClock => pick(rng, &[5, 180, 1_000_000]),
             _ => 0,
         };
         self.faults.push(fault);

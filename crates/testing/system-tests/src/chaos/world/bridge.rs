@@ -6,15 +6,16 @@ use std::path::Path;
 use std::process::ExitStatus;
 use std::time::Duration;
 
-use bridge_testkit::{BindingLedger, BridgeProcess, Installation, PortLease};
+use bridge_testkit::{BindingLedger, BridgeProcess, Installation, PortLease, ShiftedClock};
 use serde_json::{Value, json};
 use tokio::process::Child;
 
 use super::clients::HistoryWriter;
 use super::operations::{ReplicaAccess, ReplicaFile};
 use super::operator::{OperatorApi, TOKEN, text};
+use crate::chaos::meters;
 use crate::chaos::plan::{ChaosPlan, FaultKind, TimedFault};
-use crate::chaos::profile::{Node, name};
+use crate::chaos::profile::{Node, Profile, name};
 
 /// How long a stop or a start may take: the default of `drain_timeout`, and a margin.
 const TIMEOUT: Duration = Duration::from_secs(50);
@@ -31,6 +32,8 @@ pub(super) struct BridgeNode {
     reloads: usize,
     admin: PortLease,
     filler: Option<File>,
+    /// The clock of a gateway.
+    clock: Option<ShiftedClock>,
     _volume: Option<Child>,
     installation: Installation,
 }
@@ -59,16 +62,21 @@ impl BridgeNode {
         {
             volume = Some(installation.mount_volume(VOLUME_MIB).await);
         }
+        let clock =
+            (plan.profile == Profile::Gateway).then(|| ShiftedClock::showing(meters::GATEWAY_TIME));
+        let process =
+            (clock.iter()).fold(installation.bridge(program), |it, clock| clock.apply_to(it));
         let routes = &config["routes"];
         Self {
             node,
             first_route: routes.get("up").unwrap_or(&routes["unpack"]).clone(),
-            process: installation.bridge(program).start().await,
+            process: process.start().await,
             ending: false,
             file: ReplicaFile::new(installation.config_path(), config),
             reloads: 0,
             admin,
             filler: None,
+            clock,
             _volume: volume,
             installation,
         }
@@ -80,7 +88,13 @@ impl BridgeNode {
 
     pub(super) async fn begin(&mut self, fault: &TimedFault) {
         match fault.kind {
-            FaultKind::Kill => drop(self.process.kill().await),
+            FaultKind::Kill => {
+                self.process.kill().await;
+                if self.clock.is_some() {
+                    ShiftedClock::reboot(&self.installation.data_dir());
+                }
+            }
+            FaultKind::OldClock => self.jump_clock(-i64::from(fault.amount)),
             FaultKind::Stop => self.process.sigterm(),
             FaultKind::Halt => self.process.pause(),
             FaultKind::Reload => self.reload(),
@@ -127,6 +141,7 @@ impl BridgeNode {
                 return matches!(live.await, Ok(Ok(_))) || history.now() > fault.end + 2 * TIMEOUT;
             }
             FaultKind::Halt => self.process.resume(),
+            FaultKind::OldClock => self.jump_clock(fault.amount.into()),
             FaultKind::DiskFull => {
                 self.filler = None;
                 fs::remove_file(self.installation.data_dir().join("filler")).unwrap();
@@ -134,6 +149,10 @@ impl BridgeNode {
             _ => {}
         }
         true
+    }
+
+    fn jump_clock(&self, minutes: i64) {
+        self.clock.as_ref().expect("a gateway").jump(60 * minutes);
     }
 
     /// Whether the process has ended as the book says for a stop without a store. The judge still

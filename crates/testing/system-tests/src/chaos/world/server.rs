@@ -16,6 +16,8 @@ use crate::chaos::profile::{Node, Profile};
 pub(super) struct ServerNode {
     node: Node,
     program: ServerProgram,
+    /// Whether a killed Mosquitto returns to its last save.
+    keeps_its_save: bool,
     /// The line of the bridge, and then that of the plain subscriber. Both have the same faults.
     lines: Vec<Proxy>,
     /// How many faults keep the lines from accepting connections.
@@ -55,6 +57,7 @@ impl ServerNode {
         Self {
             node,
             program,
+            keeps_its_save: (plan.profile, node) == (Profile::Gateway, Node::Plant),
             lines,
             outages: 0,
             subscribers: JoinSet::new(),
@@ -125,7 +128,7 @@ impl ServerNode {
                 // What the server acknowledges from now on may never reach the receiver. The judge
                 // would blame the bridge for that, so these answers get lost too.
                 self.lines.iter().for_each(Proxy::stall_answers);
-                self.program.end(fault.kind).await;
+                self.program.end(fault.kind, self.keeps_its_save).await;
                 self.close_lines().await;
                 self.lines.iter().for_each(Proxy::resume);
             }
@@ -246,6 +249,9 @@ impl ServerProgram {
                 if node != Node::Plant || !plan.stock_source {
                     broker = broker.max_queued_messages(1_000_000);
                 }
+                if (plan.profile, node) == (Profile::Gateway, Node::Plant) {
+                    broker = broker.config_line("autosave_interval 1");
+                }
                 let broker = broker.start().await;
                 (broker.port(), Self::Mosquitto(Box::new(broker)))
             }
@@ -293,14 +299,16 @@ impl ServerProgram {
         (program, Proxy::start(port).await)
     }
 
-    async fn end(&mut self, how: FaultKind) {
+    async fn end(&mut self, how: FaultKind, keeps_its_save: bool) {
         match self {
             Self::Mosquitto(broker) => {
                 // After this round trip, the broker has passed on what it had acknowledged before.
                 RawClient::connect(broker.port(), "barrier").await.unwrap();
                 if how == FaultKind::Kill {
                     broker.kill().await;
-                    broker.delete_saved_data();
+                    if !keeps_its_save {
+                        broker.delete_saved_data();
+                    }
                 } else {
                     broker.stop().await;
                 }

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use bridge_testkit::Exception;
 
-use super::{FlowJudge, MARGIN, SOURCE_WINDOW, interruptions, lingers};
+use super::{FlowJudge, MARGIN, SAVE_INTERVAL, SOURCE_WINDOW, interruptions, lingers};
 use crate::chaos::anomaly::Anomaly;
 use crate::chaos::history::PublishRecord;
 use crate::chaos::judge::Judgement;
@@ -161,8 +161,10 @@ impl FlowJudge<'_> {
     /// Since when deliveries may be unknown to the bridge, its store or the source when `fault`
     /// begins: an earlier fault may have held up the answers, the writes or the acknowledgements.
     fn unrecorded_since(&self, fault: &TimedFault) -> Duration {
-        self.held_up_since(fault, |other| {
+        let since = self.held_up_since(fault, |other| {
             !matches!(other.kind, FaultKind::Deny | FaultKind::Large) && !other.kind.is_operation()
-        })
+        });
+        // The source forgets the acknowledgements since its last save.
+        since.saturating_sub(SAVE_INTERVAL * u32::from(self.is_power_cut(fault)))
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bridge_testkit::Exception;
 
-use super::{FlowJudge, MARGIN, SOURCE_WINDOW};
+use super::{FlowJudge, MARGIN, SAVE_INTERVAL, SOURCE_WINDOW};
 use crate::chaos::anomaly::Anomaly;
 use crate::chaos::history::PublishRecord;
 use crate::chaos::judge::Judgement;
@@ -17,6 +17,8 @@ use crate::chaos::profile::Node;
 
 /// How long a message may need from its publisher to the bridge on a healthy line.
 const TRANSIT: Duration = Duration::from_millis(500);
+/// The default of `max_sync_delay`.
+const MAX_SYNC_DELAY: Duration = Duration::from_secs(1);
 /// How long a silent line may keep the bridge from its source: the default of `connect_timeout`,
 /// and two seconds until the next attempt.
 const SILENT_SOURCE: Duration = Duration::from_secs(12);
@@ -58,6 +60,7 @@ impl FlowJudge<'_> {
                     return true;
                 }
                 let cause = (self.cause_of_loss(sent))
+                    .or_else(|| self.power_cut_before_sync(number))
                     .or_else(|| self.impassable_message(sent, &missed_at));
                 cause.is_some_and(|fault| {
                     *explained.entry(fault.to_string()).or_default() += 1;
@@ -94,6 +97,21 @@ impl FlowJudge<'_> {
         }
         // At a high rate, the whole queue of the source would fit into the usual margin.
         MARGIN.min(Duration::from_secs(SOURCE_WINDOW) / self.plan.rate)
+    }
+
+    /// The power cut that has come before the source has saved this message, and before the bridge had to sync it.
+    fn power_cut_before_sync(&self, number: usize) -> Option<&TimedFault> {
+        let published = self.published[number].at;
+        let received = self
+            .transfer(number)
+            .and_then(|it| it.sent.first().copied());
+        let mut cuts = self.faults_of(FaultKind::Kill, self.flow.from);
+        cuts.find(|cut| {
+            self.is_power_cut(cut)
+                && (published..published + SAVE_INTERVAL).contains(&cut.start)
+                && received
+                    .is_none_or(|at| self.unwritten_since(cut) <= at + MAX_SYNC_DELAY + TRANSIT)
+        })
     }
 
     /// The large message behind which `sent` had to wait, because the line broke before any client could receive it.
