@@ -67,6 +67,8 @@ pub(crate) struct RouteState {
     pub(super) is_loaded: watch::Sender<bool>,
     /// Wakes the writer.
     pub(super) changed: Notify,
+    /// Tells the writer not to wait for the end of its sync group.
+    pub(super) urgent: Notify,
     /// Tells the writer that the store may have a newer state.
     pub(crate) outdated: Notify,
     /// Another replica may change the state, so a copy of it would be out of date.
@@ -140,6 +142,7 @@ impl RouteState {
             steps: Mutex::default(),
             is_loaded: watch::Sender::default(),
             changed: Notify::new(),
+            urgent: Notify::new(),
             outdated: Notify::new(),
             has_lost_lease: AtomicBool::default(),
             waiting: Mutex::default(),
@@ -295,6 +298,8 @@ impl RouteState {
 
     /// Keeps a result in the table until its receipt is settled.
     pub(crate) fn keep(self: &Arc<Self>, result: &EmittedResult) -> Receipt {
+        // It is sent now. If a power cut took back its change, nobody would ever clear that alarm.
+        self.urgent.notify_one();
         let mut results = self.results.lock();
         let key = self.insert(&mut results, result, &[]);
         self.receipt(results.generation, key)

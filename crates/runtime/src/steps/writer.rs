@@ -82,9 +82,12 @@ impl StateWriter {
         loop {
             let group = self.state.sync_group.lock().clone();
             if let Some(group) = group {
-                self.stop
-                    .run_until_cancelled(group.reached(&*self.clock))
-                    .await;
+                tokio::select! {
+                    biased;
+                    () = self.stop.cancelled() => {}
+                    () = self.state.urgent.notified() => {}
+                    () = group.reached(&*self.clock) => {}
+                }
             }
             let changed = self.state.changed.notified();
             if !self.write_batch(&mut log).await?

@@ -63,6 +63,7 @@ pub enum Exception {
     SourceWaits,
 
     ClockWasSet,
+    AlarmOfLostReading,
     LimitAfterRestart,
     TrailAfterKill,
     TrailOnFullDisk,

@@ -359,7 +359,7 @@ async fn an_outage_syncs_as_rarely_as_the_window_of_the_source_allows() {
 }
 
 /// The syncs for 300 readings of three meters that arrive in 3 s, with these fields at the source session.
-async fn syncs_of_a_durable_step(session: &str) -> u64 {
+async fn syncs_of_a_durable_step(step: &str, session: &str) -> u64 {
     let yaml = format!(
         "sessions:
   plant: {{ url: '{SOURCE}', client_id: bridge, {session} }}
@@ -367,7 +367,7 @@ async fn syncs_of_a_durable_step(session: &str) -> u64 {
 routes:
   all:
     from: {{ session: plant, topics: ['t/#'] }}
-    steps: [time: $received, aggregate: {{ every: 1d, value: ., kind: counter }}]
+    steps: [time: $received, {step}]
     bindings: {{ out: {{ session: cloud }} }}
 "
     );
@@ -391,10 +391,16 @@ routes:
 #[tokio::test]
 #[ignore = "long suite: it measures a rate"]
 async fn the_state_of_a_step_is_synced_as_rarely_as_max_sync_delay_allows() {
-    let (usual, short, none) = tokio::join!(
-        syncs_of_a_durable_step(""),
-        syncs_of_a_durable_step("max_sync_delay: 100ms"),
-        syncs_of_a_durable_step("max_sync_delay: 0s"),
+    let sum = "aggregate: { every: 1d, value: ., kind: counter }";
+    let (usual, short, none, of_alarms) = tokio::join!(
+        syncs_of_a_durable_step(sum, ""),
+        syncs_of_a_durable_step(sum, "max_sync_delay: 100ms"),
+        syncs_of_a_durable_step(sum, "max_sync_delay: 0s"),
+        syncs_of_a_durable_step("alarm: { raise: '. % 18 < 9' }", ""),
+    );
+    assert!(
+        of_alarms > 40,
+        "{of_alarms} syncs for 100 changes of alarms"
     );
     assert!(
         usual <= 20 && (20..=100).contains(&short) && none > 100,

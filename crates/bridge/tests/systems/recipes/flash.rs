@@ -11,14 +11,18 @@ use bridge_testkit::systems::{
     SystemUnderTest as _,
 };
 use bridge_testkit::{Mosquitto, PortLease, Postgres, RawClient, RawPublish, http, wait_for};
-use futures_util::{StreamExt as _, stream};
+use futures_util::future::join_all;
 use serde_json::json;
+use tokio::time::MissedTickBehavior;
 
 use crate::PROGRAM;
 
 const PER_SECOND: u64 = 100;
-/// The readings of one measurement. A third as many come before it, in which the bridge measures its source.
-const MEASURED: u64 = 15 * PER_SECOND;
+/// The readings before a measurement. The bridge needs five seconds to find that the traffic is steady.
+const WARM_UP: u64 = 10 * PER_SECOND;
+const MEASURED: u64 = 12 * PER_SECOND;
+/// This many recipes run at a time.
+const AT_ONCE: usize = 8;
 /// The readings between the two measurements: two hours of three devices that report each second.
 const BETWEEN: u64 = 3 * 7_200;
 const MAX_BYTES: u64 = 4_000;
@@ -236,8 +240,9 @@ impl Site {
 
     async fn bytes_for_a_reading(&mut self) -> u64 {
         let mut ticks = tokio::time::interval(Duration::from_millis(1_000 / PER_SECOND));
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut before = 0;
-        for left in (0..MEASURED + MEASURED / 3).rev() {
+        for left in (0..WARM_UP + MEASURED).rev() {
             ticks.tick().await;
             self.publish(1).await;
             if left == MEASURED {
@@ -288,20 +293,31 @@ fn recipes() -> Vec<(&'static str, String)> {
 #[tokio::test]
 #[ignore = "long suite: it measures the writes of each recipe"]
 async fn each_recipe_writes_under_4_kb_for_a_reading_and_no_more_when_its_state_has_grown() {
-    let measure = async |(name, path): (&'static str, String)| {
-        let mut site = Box::pin(Site::start(name, &path)).await;
-        let fresh = site.bytes_for_a_reading().await;
-        let has_state = ["aggregate:", "alarm:", "influx_line:"]
+    let mut measured = Vec::new();
+    // All sites are in the same phase, so that no start and no burst disturbs a measurement.
+    for recipes in recipes().chunks(AT_ONCE) {
+        let starts = recipes
             .iter()
-            .any(|it| read(&path).contains(it));
-        site.publish(if has_state { BETWEEN } else { 0 }).await;
-        site.until_caught_up().await;
-        let steady = site.bytes_for_a_reading().await;
-        site.until_caught_up().await;
-        (name, fresh, steady)
-    };
-    let measured = stream::iter(recipes()).map(measure).buffered(4);
-    let measured: Vec<_> = measured.collect().await;
+            .map(|(name, path)| Box::pin(Site::start(name, path)));
+        let mut sites = join_all(starts).await;
+        let fresh = join_all(sites.iter_mut().map(Site::bytes_for_a_reading)).await;
+        let grow = async |(site, (_, path)): (&mut Site, &(_, String))| {
+            let steps = ["aggregate:", "alarm:", "influx_line:"];
+            let has_state = steps.iter().any(|it| read(path).contains(it));
+            site.publish(if has_state { BETWEEN } else { 0 }).await;
+            site.until_caught_up().await;
+        };
+        join_all(sites.iter_mut().zip(recipes).map(grow)).await;
+        let steady = join_all(sites.iter_mut().map(Site::bytes_for_a_reading)).await;
+        join_all(sites.iter().map(Site::until_caught_up)).await;
+        let bytes = fresh.into_iter().zip(steady);
+        measured.extend(
+            sites
+                .iter()
+                .zip(bytes)
+                .map(|(site, (fresh, steady))| (site.name, fresh, steady)),
+        );
+    }
     println!("| recipe | bytes for a reading, at first | later | MB in a day |\n|---|--:|--:|--:|");
     for (name, fresh, steady) in &measured {
         println!(
@@ -311,7 +327,9 @@ async fn each_recipe_writes_under_4_kb_for_a_reading_and_no_more_when_its_state_
     }
     for (name, fresh, steady) in measured {
         assert!(fresh > 0, "the temporary folder is not on a disk");
-        assert!(fresh.max(steady) < MAX_BYTES, "{name}");
+        // An outbox sends nothing before its sync, so it syncs each message alone. That takes a page.
+        let max_bytes = MAX_BYTES + if name == "outbox" { 4_096 } else { 0 };
+        assert!(fresh.max(steady) < max_bytes, "{name}");
         // A snapshot of the state may fall into one of the two measurements.
         assert!(steady <= fresh * 3 / 2 + 400, "{name}");
     }

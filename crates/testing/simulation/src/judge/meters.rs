@@ -96,11 +96,23 @@ pub fn judge_meters(plan: &Plan, bridges: &[Bridge], around: &Surroundings) -> V
                 && plan.has(|it| matches!(it, Trouble::PowerCut(_) | Trouble::GatewayPowerCut(_)))
                 && (possible.iter())
                     .any(|it| wrong_alarms(topic, it, &last_copies(arrivals(topic))).is_empty());
-            find(
-                topic,
-                problems,
-                is_right_in_the_end.then_some(Exception::OrderRedelivered),
-            );
+            let is_right_without_lost_readings = |counted: &Vec<Published>| {
+                let mut changes = arrivals(topic);
+                changes.retain(|change| {
+                    let is_cause = |it: &Published| it.fields == change["reading"];
+                    counted.iter().any(is_cause) || !published.iter().any(is_cause)
+                });
+                let copies = [first_copies(changes.clone()), last_copies(changes)];
+                (copies.iter()).any(|it| wrong_alarms(topic, counted, it).is_empty())
+            };
+            let has_lost_a_cause = job == MeterJob::Limit
+                && possible.len() > 1
+                && possible.iter().any(is_right_without_lost_readings);
+            let excuse = Exception::first_of([
+                (is_right_in_the_end, Exception::OrderRedelivered),
+                (has_lost_a_cause, Exception::AlarmOfLostReading),
+            ]);
+            find(topic, problems, excuse);
         }
     }
     for bridge in bridges.iter().filter(|_| setup.retires) {
