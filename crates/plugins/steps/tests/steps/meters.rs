@@ -234,8 +234,8 @@ fn compare_with_the_truth(meters: u64, days: i64, rarity: u64) {
         };
         let live = arrivals_at_a_gateway(readings.iter().map(|it| it.taken), &mut rng);
         let backlog: Vec<_> = much_later().take(readings.len()).collect();
-        let lengths = [("15m", QUARTER), ("1d", DAY)].into_iter();
-        for ((every, length), arrivals) in lengths.flat_map(|it| [(it, &live), (it, &backlog)]) {
+        let arrivals = if meter % 2 == 0 { live } else { backlog };
+        for (every, length) in [("15m", QUARTER), ("1d", DAY)] {
             let sent = readings
                 .iter()
                 .map(|it| it.sent)

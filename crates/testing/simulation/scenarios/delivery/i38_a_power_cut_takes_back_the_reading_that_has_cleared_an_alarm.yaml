@@ -1,4 +1,4 @@
-# I38: Limit of t/orderly2 at two: change 1 is Some((false, 1797000229478)), not Some((false, 1797000231594))
+# The change was sent while its sync ran. The source has lost the reading, and the next one clears the alarm again.
 bindings:
 - {"host":"east","max_dead_letters":10000,"max_deferred":3,"max_entries":10000,"max_in_flight":1,"name":"two","on_expired":"drop","on_full":"backpressure","own_session":false,"qos":1,"route":"route"}
 ephemeral: false
