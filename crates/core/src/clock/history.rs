@@ -40,9 +40,6 @@ const MIN_OFFSET: u64 = 60_000;
 const SLOWDOWN: u64 = 1_000;
 /// How long after its period a repair is advised. A window of a day and the next one have to be final first.
 const REPAIR_ADVISED: u64 = 7 * 24 * 3_600_000;
-/// If the clock is set back in the very first period, nothing says which of its two times is right. A jump up to
-/// this length is doubted until the clock has caught up. A longer one is taken for a correction.
-const MAX_FIRST_DOUBT: Duration = Duration::from_hours(24);
 /// How many periods are remembered. The oldest one is forgotten first.
 const MAX_PERIODS: usize = 256;
 
@@ -482,16 +479,14 @@ impl Period {
     }
 
     /// Whether a jump back to `now` shows that this period was far ahead: the clock has returned to a time between
-    /// the earlier periods and this one.
+    /// the earlier periods and this one. Without an earlier period, nothing says which of its two times is right.
     fn was_ahead(&self, now: u64, boot_time: i64) -> bool {
         let jump = self.boot_time.map(|it| it.saturating_sub(boot_time));
         let jump = Duration::from_millis(jump.and_then(|it| it.try_into().ok()).unwrap_or(0));
-        let least = if self.floor > 0 {
-            EventTime::MAX_AHEAD
-        } else {
-            MAX_FIRST_DOUBT
-        };
-        jump > least && now < self.first && !is_behind(now, self.floor)
+        jump > EventTime::MAX_AHEAD
+            && self.floor > 0
+            && now < self.first
+            && !is_behind(now, self.floor)
     }
 
     fn repairs(&self) -> impl Iterator<Item = ClockRepair> {

@@ -150,12 +150,11 @@ fn a_clock_that_returns_from_the_future_is_believed() {
 }
 
 #[test]
-fn a_new_machine_whose_clock_is_set_back_by_a_year_believes_the_new_time() {
-    let mut machine = Machine::new(YEAR);
-    let id = machine.receive(MINUTE);
-    machine.set_error(0);
-    assert!(!machine.is_doubted());
-    assert_eq!(machine.history.arrival_of(id).time, at(machine.now));
+fn a_new_machine_whose_clock_is_set_back_by_a_year_overrules_no_device() {
+    let mut machine = Machine::new(0);
+    machine.receive(MINUTE);
+    machine.set_error(-YEAR);
+    assert!(machine.is_doubted());
 }
 
 #[test]

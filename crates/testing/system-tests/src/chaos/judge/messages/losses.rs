@@ -61,6 +61,7 @@ impl FlowJudge<'_> {
                 }
                 let cause = (self.cause_of_loss(sent))
                     .or_else(|| self.power_cut_before_sync(number))
+                    .or_else(|| self.flap_before_overflow(sent, &missed_at))
                     .or_else(|| self.impassable_message(sent, &missed_at));
                 cause.is_some_and(|fault| {
                     *explained.entry(fault.to_string()).or_default() += 1;
@@ -97,6 +98,31 @@ impl FlowJudge<'_> {
         }
         // At a high rate, the whole queue of the source would fit into the usual margin.
         MARGIN.min(Duration::from_secs(SOURCE_WINDOW) / self.plan.rate)
+    }
+
+    /// The flap during which the bridge was halted or ended. The plain subscriber reconnects at once, so it had less
+    /// waiting at the source then, and its queue has overflowed a moment after that of the bridge.
+    fn flap_before_overflow(
+        &self,
+        sent: &PublishRecord,
+        missed_at: &BTreeSet<Duration>,
+    ) -> Option<&TimedFault> {
+        let is_away = |fault: &&TimedFault| {
+            fault.node.is_bridge()
+                && matches!(
+                    fault.kind,
+                    FaultKind::Halt | FaultKind::Kill | FaultKind::Stop
+                )
+                && (fault.start..fault.end).contains(&sent.at)
+        };
+        let away = self
+            .faults
+            .iter()
+            .find(is_away)
+            .filter(|_| self.can_overflow())?;
+        missed_at.range(sent.at..sent.at + FLAPPING_SOURCE).next()?;
+        let mut flaps = self.faults_of(FaultKind::Flap, self.flow.from);
+        flaps.find(|flap| (flap.start..flap.end).contains(&away.start))
     }
 
     /// The power cut that has come before the source has saved this message, and before the bridge had to sync it.
