@@ -316,26 +316,39 @@ async fn syncs(bridge: &BridgeProcess) -> u64 {
     count.unwrap()
 }
 
-/// Publishes 100 messages/s in an outage. Returns the syncs for the last 300 of them.
-async fn syncs_in_an_outage(variant: Variant) -> u64 {
-    const SENT: u64 = 900;
-    let mut two = TwoRoutes::start(variant).await;
-    let client = RawClient::connect(two.env.source.port(), "publisher").await;
-    let (mut client, mut before) = (client.unwrap(), 0);
+/// How many messages [`syncs_in_a_second`] publishes.
+const STEADY_MESSAGES: u64 = 1_300;
+
+/// Publishes 100 messages/s. Returns the median of the syncs in a second, after the bridge has measured the rate.
+///
+/// If a busy machine halts the bridge, the source has a backlog. The bridge then delays no sync for a second, so a
+/// sum over all seconds would measure the machine.
+async fn syncs_in_a_second(env: &Fixture, message: impl Fn(u64) -> RawPublish) -> u64 {
+    let client = RawClient::connect(env.source.port(), "publisher").await;
+    let (mut client, mut totals) = (client.unwrap(), Vec::new());
     let mut ticks = tokio::time::interval(Duration::from_millis(10));
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    for number in 0..SENT {
+    for sent in 1..=STEADY_MESSAGES {
         ticks.tick().await;
-        client.publish(numbered("far", number, 100)).await.unwrap();
-        if number == SENT - 300 {
-            before = syncs(&two.env.bridge).await;
+        client.publish(message(sent - 1)).await.unwrap();
+        if sent >= 600 && sent % 100 == 0 {
+            totals.push(syncs(&env.bridge).await);
         }
     }
-    let syncs = syncs(&two.env.bridge).await - before;
+    let mut seconds: Vec<_> = totals.windows(2).map(|it| it[1] - it[0]).collect();
+    println!("syncs in each second: {seconds:?}");
+    seconds.sort_unstable();
+    seconds[seconds.len() / 2]
+}
+
+/// The syncs in a second while the destination is away.
+async fn syncs_in_an_outage(variant: Variant) -> u64 {
+    let mut two = TwoRoutes::start(variant).await;
+    let syncs = syncs_in_a_second(&two.env, |number| numbered("far", number, 100)).await;
     // Some messages wait for their sync now. They must not have been acknowledged (I07).
     two.env.bridge.kill().await;
     two.env.bridge.relaunch();
-    two.deliver(0..SENT).await;
+    two.deliver(0..STEADY_MESSAGES).await;
     syncs
 }
 
@@ -352,13 +365,12 @@ async fn an_outage_syncs_as_rarely_as_the_window_of_the_source_allows() {
         syncs_in_an_outage(on_3_1_1(None)),
         syncs_in_an_outage(on_3_1_1(Some(1))),
     );
-    // A busy machine may pause the publisher, after which some messages have syncs of their own.
-    assert!(large <= 30 && stock <= 100, "{large} and {stock} syncs");
+    assert!(large <= 10 && stock <= 33, "{large} and {stock} syncs");
     // With a window of 1, the source gets one message through for each sync, as fast as the disk is.
-    assert!(single >= 30, "{single} syncs");
+    assert!(single >= 10, "{single} syncs");
 }
 
-/// The syncs for 300 readings of three meters that arrive in 3 s, with these fields at the source session.
+/// The syncs in a second for the readings of three meters, with these fields at the source session.
 async fn syncs_of_a_durable_step(step: &str, session: &str) -> u64 {
     let yaml = format!(
         "sessions:
@@ -373,19 +385,8 @@ routes:
     );
     let (source, cloud) = tokio::join!(Mosquitto::builder().stock().start(), Mosquitto::start());
     let env = BridgeBuilder::from_yaml(&yaml).between(source, cloud).await;
-    let client = RawClient::connect(env.source.port(), "publisher").await;
-    let (mut client, mut before) = (client.unwrap(), 0);
-    let mut ticks = tokio::time::interval(Duration::from_millis(10));
-    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    for number in 0..900 {
-        ticks.tick().await;
-        let reading = RawPublish::new(format!("t/{}", number % 3), number.to_string());
-        client.publish(reading).await.unwrap();
-        if number == 600 {
-            before = syncs(&env.bridge).await;
-        }
-    }
-    syncs(&env.bridge).await - before
+    let reading = |number: u64| RawPublish::new(format!("t/{}", number % 3), number.to_string());
+    syncs_in_a_second(&env, reading).await
 }
 
 #[tokio::test]
@@ -398,12 +399,9 @@ async fn the_state_of_a_step_is_synced_as_rarely_as_max_sync_delay_allows() {
         syncs_of_a_durable_step(sum, "max_sync_delay: 0s"),
         syncs_of_a_durable_step("alarm: { raise: '. % 18 < 9' }", ""),
     );
+    assert!(of_alarms > 13, "{of_alarms} syncs for 33 changes of alarms");
     assert!(
-        of_alarms > 40,
-        "{of_alarms} syncs for 100 changes of alarms"
-    );
-    assert!(
-        usual <= 20 && (20..=100).contains(&short) && none > 100,
+        usual <= 6 && (7..=33).contains(&short) && none > 33,
         "{usual}, {short} and {none} syncs"
     );
 }
