@@ -51,13 +51,7 @@ impl Archive {
             ..AuditOptions::default()
         };
         storage.recover()?;
-        let writer = TrailWriter::open_after(
-            clock.history().jumps(),
-            storage.clone(),
-            limits,
-            audit,
-            clock.wall(),
-        )?;
+        let writer = TrailWriter::open_now(storage.clone(), limits, audit, &*clock)?;
         let (recorder, thread) = TrailThread::start("archive", writer, storage.is_shared(), clock)?;
         recorder.limit_memory(memory);
         let archive = Self {

@@ -126,13 +126,7 @@ impl Trail {
         audit: AuditOptions,
         clock: Arc<dyn Clock>,
     ) -> io::Result<(Self, TrailThread)> {
-        let writer = TrailWriter::open_after(
-            clock.history().jumps(),
-            storage.clone(),
-            limits,
-            audit.clone(),
-            clock.wall(),
-        )?;
+        let writer = TrailWriter::open_now(storage.clone(), limits, audit.clone(), &*clock)?;
         if writer.was_killed {
             warn!(
                 event = "trail_cut_short",
@@ -161,13 +155,7 @@ impl Trail {
         audit: AuditOptions,
         clock: Arc<dyn Clock>,
     ) -> io::Result<(Self, testing::TrailDriver)> {
-        let writer = TrailWriter::open_after(
-            clock.history().jumps(),
-            storage.clone(),
-            limits,
-            audit.clone(),
-            clock.wall(),
-        )?;
+        let writer = TrailWriter::open_now(storage.clone(), limits, audit.clone(), &*clock)?;
         let (recorder, driver) = testing::TrailDriver::new(writer, clock);
         let trail = Self {
             recorder: Some(recorder),

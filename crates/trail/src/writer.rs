@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, io};
 
-use bridge_core::{ClockJumps, Timestamp};
+use bridge_core::{Clock, ClockJumps, Timestamp};
 use tracing::{error, warn};
 
 use crate::audit::AuditOptions;
@@ -204,8 +204,18 @@ impl TrailWriter {
         Self::open_after(ClockJumps::default(), storage, limits, audit, now)
     }
 
-    /// Like [`Self::open`], on a machine whose clock has made these `jumps`.
-    pub(crate) fn open_after(
+    /// Like [`Self::open`], with the time of `clock` and the jumps that it has made.
+    pub(crate) fn open_now(
+        storage: Arc<dyn TrailStorage>,
+        limits: TrailRetention,
+        audit: AuditOptions,
+        clock: &dyn Clock,
+    ) -> io::Result<Self> {
+        let jumps = clock.history().jumps();
+        Self::open_after(jumps, storage, limits, audit, clock.wall())
+    }
+
+    fn open_after(
         jumps: ClockJumps,
         storage: Arc<dyn TrailStorage>,
         limits: TrailRetention,

@@ -90,7 +90,7 @@ struct ClockRecord {
     jumps: Vec<(u64, u64)>,
     jumps_of_earlier_boots: Vec<(u64, u64)>,
     /// The oldest one comes first.
-    periods: Vec<Period>,
+    periods: Vec<ClockPeriod>,
     /// The latest reading of the clock; `None` before the first one of this process.
     #[serde(skip)]
     now: Option<u64>,
@@ -103,7 +103,7 @@ struct ClockRecord {
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-struct Period {
+struct ClockPeriod {
     /// See [`MessageId::clock_period`].
     id: u32,
     /// `None` if the period belongs to an earlier boot.
@@ -317,7 +317,7 @@ impl ClockHistory {
         let repairs = self.with(|record| {
             let oldest = Timestamp(record.now?.saturating_sub(REPAIR_ADVISED));
             let corrected = record.periods.iter().filter(|it| it.offset != 0);
-            let repairs = corrected.flat_map(Period::repairs);
+            let repairs = corrected.flat_map(ClockPeriod::repairs);
             Some(repairs.filter(|it| it.until > oldest).collect())
         });
         repairs.unwrap_or_default()
@@ -377,7 +377,7 @@ impl ClockRecord {
             }
         }
         // After a restart, the clock is trusted again if it has passed the latest recorded time.
-        let goes_on = |it: &Period| {
+        let goes_on = |it: &ClockPeriod| {
             it.boot_time.is_some() && (now >= it.doubted_until || is_behind(now, it.floor))
         };
         if expected.is_some() || (is_start && !self.periods.last().is_some_and(goes_on)) {
@@ -415,7 +415,7 @@ impl ClockRecord {
         if self.periods.len() >= MAX_PERIODS {
             self.periods.remove(0);
         }
-        self.periods.push(Period {
+        self.periods.push(ClockPeriod {
             id: 1 + random % MessageId::MAX_CLOCK_PERIOD,
             boot_time: Some(boot_time),
             first: now,
@@ -429,12 +429,12 @@ impl ClockRecord {
     }
 
     /// The period in which the clock has recently shown `time`. A message may have waited since before a jump.
-    fn period_in_use(&mut self, time: u64) -> Option<&Period> {
+    fn period_in_use(&mut self, time: u64) -> Option<&ClockPeriod> {
         let (present, now) = (self.periods.last_mut()?, self.now?);
         let shown =
             present.first.saturating_sub(DETECTION_DELAY)..=now.saturating_add(DETECTION_DELAY);
         if !shown.contains(&time) {
-            let has_it = |it: &&Period| it.boot_time.is_some() && it.contains(time);
+            let has_it = |it: &&ClockPeriod| it.boot_time.is_some() && it.contains(time);
             return self.periods.iter().rfind(has_it).or(self.periods.last());
         }
         if time.saturating_add(MIN_RESERVE) > present.last {
@@ -444,15 +444,15 @@ impl ClockRecord {
         self.periods.last()
     }
 
-    fn period_of(&mut self, id: MessageId, time: u64) -> Option<&mut Period> {
+    fn period_of(&mut self, id: MessageId, time: u64) -> Option<&mut ClockPeriod> {
         let wanted = id.clock_period();
         (self.periods.iter_mut()).rfind(|it| it.id == wanted && it.contains(time))
     }
 }
 
-// === impl Period ===
+// === impl ClockPeriod ===
 
-impl Period {
+impl ClockPeriod {
     fn contains(&self, time: u64) -> bool {
         (self.first.saturating_sub(DETECTION_DELAY)..=self.last.saturating_add(DETECTION_DELAY))
             .contains(&time)

@@ -28,7 +28,7 @@ const BETWEEN: u64 = 3 * 7_200;
 const MAX_BYTES: u64 = 4_000;
 
 /// A recipe with its servers, and the client that publishes its readings.
-struct Site {
+struct RunningRecipe {
     name: &'static str,
     recipe: Recipe,
     publisher: RawClient,
@@ -189,7 +189,7 @@ async fn start_server(usual_port: &str) -> (u16, Box<dyn Any>) {
     }
 }
 
-impl Site {
+impl RunningRecipe {
     async fn start(name: &'static str, path: &str) -> Self {
         let mut text = read(path);
         // The centre of a metered line gets its bundles from the recipe for the plant.
@@ -298,18 +298,18 @@ async fn each_recipe_writes_under_4_kb_for_a_reading_and_no_more_when_its_state_
     for recipes in recipes().chunks(AT_ONCE) {
         let starts = recipes
             .iter()
-            .map(|(name, path)| Box::pin(Site::start(name, path)));
+            .map(|(name, path)| Box::pin(RunningRecipe::start(name, path)));
         let mut sites = join_all(starts).await;
-        let fresh = join_all(sites.iter_mut().map(Site::bytes_for_a_reading)).await;
-        let grow = async |(site, (_, path)): (&mut Site, &(_, String))| {
+        let fresh = join_all(sites.iter_mut().map(RunningRecipe::bytes_for_a_reading)).await;
+        let grow = async |(site, (_, path)): (&mut RunningRecipe, &(_, String))| {
             let steps = ["aggregate:", "alarm:", "influx_line:"];
             let has_state = steps.iter().any(|it| read(path).contains(it));
             site.publish(if has_state { BETWEEN } else { 0 }).await;
             site.until_caught_up().await;
         };
         join_all(sites.iter_mut().zip(recipes).map(grow)).await;
-        let steady = join_all(sites.iter_mut().map(Site::bytes_for_a_reading)).await;
-        join_all(sites.iter().map(Site::until_caught_up)).await;
+        let steady = join_all(sites.iter_mut().map(RunningRecipe::bytes_for_a_reading)).await;
+        join_all(sites.iter().map(RunningRecipe::until_caught_up)).await;
         let bytes = fresh.into_iter().zip(steady);
         measured.extend(
             sites

@@ -9,7 +9,7 @@ const YEAR: i64 = 365 * 24 * HOUR;
 const BEGIN: i64 = 1_800_000_000_000;
 
 /// A machine that knows the true time, and whose clock has an error.
-struct Machine {
+struct TestGateway {
     history: ClockHistory,
     boots: u32,
     booted: i64,
@@ -30,7 +30,7 @@ fn binding() -> BindingKey {
     "energy/days".parse().unwrap()
 }
 
-impl Machine {
+impl TestGateway {
     fn new(error: i64) -> Self {
         let mut machine = Self {
             history: ClockHistory::new(None),
@@ -83,7 +83,7 @@ impl Machine {
 
 #[test]
 fn i42_a_correction_applies_only_to_its_own_period_although_the_clock_has_shown_the_time_twice() {
-    let mut machine = Machine::new(0);
+    let mut machine = TestGateway::new(0);
     let right = machine.receive(HOUR);
     machine.receive(HOUR);
     machine.cut_power(HOUR, -3 * HOUR);
@@ -98,7 +98,7 @@ fn i42_a_correction_applies_only_to_its_own_period_although_the_clock_has_shown_
 #[test]
 fn a_clock_that_boots_behind_is_doubted_until_it_is_set() {
     for error in [-HOUR, -YEAR, -BEGIN] {
-        let mut machine = Machine::new(0);
+        let mut machine = TestGateway::new(0);
         machine.receive(HOUR);
         machine.cut_power(10 * MINUTE, error);
         machine.restart_bridge();
@@ -116,7 +116,7 @@ fn a_clock_that_boots_behind_is_doubted_until_it_is_set() {
 
 #[test]
 fn a_right_clock_that_nobody_sets_is_never_doubted() {
-    let mut machine = Machine::new(0);
+    let mut machine = TestGateway::new(0);
     for lasts in [1_000, MINUTE, YEAR] {
         machine.receive(1_000);
         machine.cut_power(lasts, 0);
@@ -127,7 +127,7 @@ fn a_right_clock_that_nobody_sets_is_never_doubted() {
 
 #[test]
 fn a_clock_that_is_set_back_is_doubted_until_it_has_passed_its_latest_time() {
-    let mut machine = Machine::new(5 * MINUTE);
+    let mut machine = TestGateway::new(5 * MINUTE);
     let before = machine.receive(HOUR);
     machine.set_error(0);
     machine.receive(4 * MINUTE);
@@ -138,7 +138,7 @@ fn a_clock_that_is_set_back_is_doubted_until_it_has_passed_its_latest_time() {
 
 #[test]
 fn a_clock_that_returns_from_the_future_is_believed() {
-    let mut machine = Machine::new(0);
+    let mut machine = TestGateway::new(0);
     let right = machine.receive(HOUR);
     machine.set_error(YEAR);
     let ahead = machine.receive(HOUR);
@@ -151,7 +151,7 @@ fn a_clock_that_returns_from_the_future_is_believed() {
 
 #[test]
 fn a_new_machine_whose_clock_is_set_back_by_a_year_overrules_no_device() {
-    let mut machine = Machine::new(0);
+    let mut machine = TestGateway::new(0);
     machine.receive(MINUTE);
     machine.set_error(-YEAR);
     assert!(machine.is_doubted());
@@ -159,7 +159,7 @@ fn a_new_machine_whose_clock_is_set_back_by_a_year_overrules_no_device() {
 
 #[test]
 fn a_restart_ends_the_doubt_of_a_clock_that_has_passed_its_latest_time() {
-    let mut machine = Machine::new(5 * MINUTE);
+    let mut machine = TestGateway::new(5 * MINUTE);
     machine.receive(HOUR);
     machine.cut_power(MINUTE, 0);
     machine.receive(HOUR);
@@ -170,7 +170,7 @@ fn a_restart_ends_the_doubt_of_a_clock_that_has_passed_its_latest_time() {
 
 #[test]
 fn i42_the_ordered_time_never_falls_and_rises_each_second() {
-    let (mut machine, mut times) = (Machine::new(0), Vec::new());
+    let (mut machine, mut times) = (TestGateway::new(0), Vec::new());
     for (round, error) in (0..).zip([-HOUR, -YEAR, 0, -MINUTE / 2, -BEGIN, -BEGIN, 0, -HOUR]) {
         if round % 2 == 0 {
             machine.cut_power(MINUTE, error);
@@ -188,7 +188,7 @@ fn i42_the_ordered_time_never_falls_and_rises_each_second() {
 
 #[test]
 fn a_message_that_has_waited_since_before_a_jump_belongs_to_the_earlier_period() {
-    let mut machine = Machine::new(-HOUR);
+    let mut machine = TestGateway::new(-HOUR);
     machine.receive(MINUTE);
     let (shown, truth) = (at(machine.now - HOUR), at(machine.now));
     machine.set_error(0);
@@ -198,7 +198,7 @@ fn a_message_that_has_waited_since_before_a_jump_belongs_to_the_earlier_period()
 
 #[test]
 fn a_small_correction_moves_no_time() {
-    let mut machine = Machine::new(-20_000);
+    let mut machine = TestGateway::new(-20_000);
     let id = machine.receive(HOUR);
     machine.set_error(0);
     assert!(!machine.history.arrival_of(id).is_corrected);
@@ -206,7 +206,7 @@ fn a_small_correction_moves_no_time() {
 
 #[test]
 fn a_repair_is_advised_until_a_resend_has_covered_its_period() {
-    let mut machine = Machine::new(-3 * HOUR);
+    let mut machine = TestGateway::new(-3 * HOUR);
     let id = machine.receive(HOUR);
     machine.history.note_use(id, &binding());
     assert_eq!(machine.history.repairs(), []);
@@ -228,7 +228,7 @@ fn a_repair_is_advised_until_a_resend_has_covered_its_period() {
 #[test]
 fn a_time_that_was_believed_in_doubt_needs_a_repair_only_if_the_correction_does_not_explain_it() {
     for (lead_hours, repairs) in [(3, 0), (4, 1)] {
-        let mut machine = Machine::new(0);
+        let mut machine = TestGateway::new(0);
         machine.receive(MINUTE);
         machine.cut_power(MINUTE, -3 * HOUR);
         let id = machine.receive(MINUTE);
@@ -240,7 +240,7 @@ fn a_time_that_was_believed_in_doubt_needs_a_repair_only_if_the_correction_does_
 
 #[test]
 fn a_clock_that_was_set_back_while_the_bridge_was_stopped_is_doubted_only_until_it_has_caught_up() {
-    let mut machine = Machine::new(0);
+    let mut machine = TestGateway::new(0);
     machine.receive(MINUTE);
     machine.error = -5 * MINUTE;
     machine.restart_bridge();
@@ -251,7 +251,7 @@ fn a_clock_that_was_set_back_while_the_bridge_was_stopped_is_doubted_only_until_
 
 #[test]
 fn steady_traffic_changes_the_history_about_once_a_minute() {
-    let (mut machine, mut saved, mut writes) = (Machine::new(0), None, 0);
+    let (mut machine, mut saved, mut writes) = (TestGateway::new(0), None, 0);
     for _ in 0..3_600 {
         machine.receive(1_000);
         if let Some((_, version)) = machine.history.serialize_if_changed(saved) {
@@ -270,7 +270,7 @@ fn steady_traffic_changes_the_history_about_once_a_minute() {
 
 #[test]
 fn a_jump_is_found_after_a_restart_and_remembered_after_a_reboot() {
-    let mut machine = Machine::new(-6 * HOUR);
+    let mut machine = TestGateway::new(-6 * HOUR);
     let shown = machine.receive(HOUR).created_at();
     machine.error = 0;
     machine.restart_bridge();
