@@ -400,7 +400,7 @@ function afterSteps(original, message) {
 	if (!preview) return block('not known, because no such binding takes this message now');
 	if (!hasChanged) return block('not known, because it depends on earlier messages, or is too much to compute again');
 	const [first, ...rest] = preview.results;
-	const changed = 'not known, because the steps have changed since. Now they';
+	const changed = 'not known, because the steps or the clock have changed since. Now they';
 	if (preview.error) return block(`${changed} fail: ${visible(preview.error)}`);
 	return first
 		? block(`${changed} give this${rest.length > 0 ? ` and ${number(rest.length)} more` : ''}:`, payload(first))

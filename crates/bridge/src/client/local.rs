@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use bridge_control::Controller;
-use bridge_core::{Clock, Name, Store, SystemClock};
+use bridge_core::{Clock, Name, Store};
 use bridge_dlq_admin::{BridgeInfo, OfflineApi};
 use bridge_files::StateFolder;
 use bridge_queue::{Journal, JournalSnapshot, LockHolder, OpenError, ReadOnlyStore};
@@ -118,7 +118,7 @@ fn read<T>(
         config,
         described,
         store: Arc::new(ReadOnlyStore::new(snapshot)),
-        clock: Arc::new(SystemClock::new()),
+        clock: Arc::new(TrackedClock::open(folder)),
         timeout: READ_TIMEOUT,
         snapshot: Some(status),
     };

@@ -485,7 +485,7 @@ impl DurableState for StateTransaction {
             if self.is_needed {
                 self.state.refused.fetch_add(1, Ordering::Relaxed);
             } else if !(self.state.has_logged_no_room).swap(true, Ordering::Relaxed) {
-                warn!(event = "step_state_not_saved", topic = %self.topic, "a step has no room for more durable state, so it forgets the rest at a restart; raise `limits.memory`");
+                warn!(event = "step_state_not_saved", topic = %self.topic, "a step has no room for more durable state, so it keeps the rest only in memory, and may forget it; raise `limits.memory`");
             }
             StepError::new(format_args!(
                 "the steps of this route have used their part of the {} for durable state; raise `limits.memory`, or use fewer keys",

@@ -357,7 +357,7 @@ fn after_steps(original: &OriginalView, message: &MessageView) -> Vec<String> {
             ),
         ],
         None if preview.is_exact => vec![
-            format!("{label}: not known, because the steps have changed since"),
+            format!("{label}: not known, because the steps or the clock have changed since"),
             match (&preview.error, preview.results.as_slice()) {
                 (Some(error), _) => format!("now they fail: {error}"),
                 (None, []) => "now they drop the message".to_owned(),

@@ -106,6 +106,11 @@ impl Gateway {
     }
 }
 
+fn says(output: &Output, words: &str) -> bool {
+    let streams = [&output.stdout, &output.stderr];
+    (streams.iter()).any(|it| String::from_utf8_lossy(it).contains(words))
+}
+
 async fn publish_counts(broker: &Mosquitto, counts: &[(i64, u64)]) {
     let reading =
         |(time, kwh): &(i64, u64)| ("meters/1", json!({ "kwh": kwh, "time": time }).to_string());
@@ -181,11 +186,8 @@ async fn i42_the_advised_resend_recovers_the_readings_that_an_unnoticed_old_cloc
     until_rows(&database, TOTAL, "23").await;
 
     let early = gateway.follow_advice("energy/quarters").await;
-    let said = String::from_utf8([early.stdout, early.stderr].concat()).unwrap();
-    assert!(
-        !early.status.success() && said.contains("run this resend again"),
-        "{said}"
-    );
+    assert!(says(&early, "run this resend again"), "{early:?}");
+    assert!(!early.status.success());
     gateway.cut_power(at(14, 0)).await;
     let late = gateway.follow_advice("energy/quarters").await;
     assert!(late.status.success(), "{late:?}");
@@ -215,6 +217,78 @@ async fn i42_the_advised_resend_recovers_the_readings_that_an_unnoticed_old_cloc
     );
     assert!(gateway.run(&delete).await.status.success());
     assert_eq!(listed("--reason step_failed").await, 0);
+}
+
+#[tokio::test]
+async fn i42_a_repair_waits_for_a_meter_that_has_fallen_silent() {
+    let (mut gateway, plant, database) = energy().await;
+    gateway.cut_power(at(7, 2)).await;
+    publish_counts(&plant, &LATER_COUNTS).await;
+    gateway.until_received(3).await;
+    gateway.clock.set(at(10, 31));
+    until_status(&gateway.recipe.installation, "clock_corrected").await;
+
+    // When the meter returns, the running bridge divides its increase since 07:00 again.
+    gateway.cut_power(at(14, 0)).await;
+    let early = gateway.follow_advice("energy/quarters").await;
+    assert!(says(&early, "when each device is past"), "{early:?}");
+    assert!(!early.status.success());
+
+    gateway.cut_power(at(16, 31)).await;
+    let counts = [(at(16, 0), 142), (at(16, 15), 143), (at(16, 30), 144)];
+    publish_counts(&plant, &counts).await;
+    until_rows(&database, TOTAL, "44").await;
+    gateway.cut_power(at(19, 0)).await;
+    let late = gateway.follow_advice("energy/quarters").await;
+    assert!(late.status.success(), "{late:?}");
+    until_rows(&database, FROM_TEN, &format!("5{}", " 1".repeat(25))).await;
+    until_rows(&database, TOTAL, "44").await;
+}
+
+#[tokio::test]
+async fn i42_the_messages_of_a_boot_in_1970_do_not_count_as_older_than_the_archive() {
+    let (mut gateway, plant, database) = energy().await;
+    gateway.cut_power(100).await;
+    publish_counts(&plant, &LATER_COUNTS).await;
+    gateway.until_received(3).await;
+    gateway.clock.set(at(11, 1));
+    gateway.until_without("clock_behind").await;
+    publish_counts(&plant, &[(at(10, 45), 122), (at(11, 0), 123)]).await;
+    until_rows(&database, TOTAL, "23").await;
+
+    let command = "resend --binding energy/quarters --since 2026-07-15T10:00:00Z --yes";
+    let resent = gateway.run(command).await;
+
+    assert!(says(&resent, " of 5 resent"), "{resent:?}");
+    assert!(!says(&resent, "incomplete_windows"), "{resent:?}");
+    // The folder of a stopped bridge gives the true times too.
+    gateway.recipe.bridge.kill().await;
+    ShiftedClock::reboot(&Gateway::data_dir(&gateway.recipe));
+    let found = gateway.run("find meters/1 --json").await;
+    assert!(
+        found.status.success() && !says(&found, "1970-"),
+        "{found:?}"
+    );
+}
+
+#[tokio::test]
+async fn i42_no_redrive_is_advised_for_windows_that_have_no_archive() {
+    let (plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
+    let recipe = read("config/averages.yaml");
+    let lines = recipe.lines().filter(|it| !it.starts_with("archive:"));
+    let text = lines.collect::<Vec<_>>().join("\n");
+    let text = text.replace("time: .time", "time: $received");
+    let ports = [(PLANT, plant.port()), (CLOUD, cloud.port())];
+    let text = text.split_once("# `mqtt-bridge check`").unwrap().0;
+    let gateway = Gateway::start(text.to_owned(), &ports, at(7, 0)).await;
+    publish(&plant, &[("sensors/a", r#"{"value": 1}"#)]).await;
+    gateway.until_received(1).await;
+
+    gateway.clock.jump(3 * HOUR);
+
+    let status = until_status(&gateway.recipe.installation, "clock_corrected").await;
+    assert!(status.contains("cannot be computed again"), "{status}");
+    assert!(!status.contains("dead-letters redrive"), "{status}");
 }
 
 /// The recipe of a device, whose clock boots at 04:00 after it has been at 07:00. It is really 10:00.
@@ -309,6 +383,12 @@ async fn i42_times_of_arrival_are_corrected_in_the_queue_in_a_search_and_by_the_
         found.contains("2026-07-15T10:00") && !found.contains("T04:00"),
         "{found}"
     );
+    // The preview of the steps has the point that a resend would write.
+    let preview = gateway
+        .run("find --binding readings/history --where .==3 --payload --json")
+        .await;
+    let hour = |seconds: i64| format!("=3 {}", seconds / 1_000);
+    assert!(says(&preview, &hour(at(10, 0))), "{preview:?}");
     let resent = gateway.follow_advice("readings/history").await;
     assert!(resent.status.success(), "{resent:?}");
     assert_eq!(

@@ -282,6 +282,7 @@ impl OriginalReader {
         let before = TrailQuery {
             since: query.since,
             until: begins,
+            clock: query.clock.clone(),
             ..TrailQuery::default()
         };
         let covers_it =

@@ -32,7 +32,7 @@ pub struct ResendTrial {
     /// How far the clock of a device has been ahead at most.
     lead: Duration,
     /// The results that have a selected reading, and are not emitted yet.
-    selected: HashMap<MessageId, Selection>,
+    selected: HashMap<MessageId, ResendReason>,
     /// The selected windows that have had a result.
     windows: BTreeMap<MessageId, SelectedWindow>,
     withheld: u64,
@@ -50,9 +50,10 @@ struct ArchiveGap {
     is_of_kill: bool,
 }
 
-/// Whether the operator has selected a message.
+/// Why the results of a message are sent again.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-enum Selection {
+enum ResendReason {
+    /// They are not: the operator has not selected it.
     #[default]
     None,
     Requested,
@@ -64,9 +65,22 @@ enum Selection {
 #[derive(Debug, Default)]
 struct SelectedWindow {
     /// With `None`, the window is selected only because its result depends on a reading of another window.
-    readings: Selection,
+    readings: ResendReason,
     was_sent: bool,
     is_incomplete: bool,
+    end: WindowEnd,
+}
+
+/// What shows that a device has gone on behind a window.
+#[derive(Debug, Default, PartialEq, Eq)]
+enum WindowEnd {
+    /// A reading in a later window has closed it.
+    #[default]
+    Closed,
+    /// Nothing: its own last reading lies on its end, and has closed it. The device may be silent since.
+    OwnReading,
+    /// A later window has had a result that depends on it.
+    Followed,
 }
 
 impl ResendTrial {
@@ -132,7 +146,13 @@ impl ResendTrial {
     /// Until when the running bridge can change a window that this resend repairs after a wrong clock, in words;
     /// `None` if it cannot any more. It would send its spoiled result again.
     pub fn repair_wait(&self, now: Timestamp) -> Option<String> {
-        if !self.awaited.is_empty() || self.selected.values().any(|it| *it == Selection::Repair) {
+        let is_last = |it: &SelectedWindow| {
+            it.readings == ResendReason::Repair && it.end == WindowEnd::OwnReading
+        };
+        if !self.awaited.is_empty()
+            || self.selected.values().any(|it| *it == ResendReason::Repair)
+            || self.windows.values().any(is_last)
+        {
             Some("when each device is past the window of the wrong clock, the window after it and their `lateness`".to_owned())
         } else {
             (self.final_at > now).then(|| format!("after {}", self.final_at))
@@ -155,9 +175,9 @@ impl ResendTrial {
         let received = self.clock.arrival(stored.id, stored.received);
         self.pass_time(received.for_comparison());
         let selected = match (is_selected, received.is_corrected) {
-            (false, _) => Selection::None,
-            (true, false) => Selection::Requested,
-            (true, true) => Selection::Repair,
+            (false, _) => ResendReason::None,
+            (true, false) => ResendReason::Requested,
+            (true, true) => ResendReason::Repair,
         };
         let arrival = match kind {
             ReceiveKind::Published => StepArrivalKind::First,
@@ -176,12 +196,12 @@ impl ResendTrial {
             for result in emitted {
                 let open = result.basis.as_ref().filter(|it| !it.neighbours.is_empty());
                 let open = open.map(|it| it.window);
-                waiting.extend(self.admit(result, Selection::None));
+                waiting.extend(self.admit(result, ResendReason::None));
                 // The device is silent. When it returns, the running bridge divides its increase anew.
                 let is_repaired = |id: &MessageId| {
                     self.windows
                         .get(id)
-                        .is_some_and(|it| it.readings == Selection::Repair)
+                        .is_some_and(|it| it.readings == ResendReason::Repair)
                 };
                 self.awaited.extend(open.filter(is_repaired));
             }
@@ -217,14 +237,14 @@ impl ResendTrial {
 
     fn run_all(
         &mut self,
-        mut waiting: VecDeque<(StoredMessage, StepArrivalKind, Selection)>,
+        mut waiting: VecDeque<(StoredMessage, StepArrivalKind, ResendReason)>,
     ) -> Vec<StepResult> {
         let mut results = Vec::new();
         while let Some((stored, arrival, selected)) = waiting.pop_front() {
             let received = self.clock.arrival(stored.id, stored.received);
             let (run, emitted) = self.trial.run((&stored, received), arrival);
             self.lead = self.lead.max(run.lead);
-            if selected != Selection::None {
+            if selected != ResendReason::None {
                 for result in &run.merged {
                     let known = self.selected.entry(*result).or_default();
                     *known = selected.max(*known);
@@ -245,8 +265,8 @@ impl ResendTrial {
     fn admit(
         &mut self,
         result: EmittedResult,
-        cause: Selection,
-    ) -> Option<(StoredMessage, StepArrivalKind, Selection)> {
+        cause: ResendReason,
+    ) -> Option<(StoredMessage, StepArrivalKind, ResendReason)> {
         let stored = Arc::unwrap_or_clone(result.stored);
         let own = self.selected.remove(&stored.id).unwrap_or_default();
         let Some(basis) = result.basis else {
@@ -262,19 +282,22 @@ impl ResendTrial {
             .chain([&basis.window])
             .filter_map(readings_of);
         // While the clock was wrong, a reading may have been counted in the window that it closes now.
-        let closing = (cause == Selection::Repair).then_some(cause);
-        let selected = related.chain(closing).fold(own, Selection::max);
+        let closing = (cause == ResendReason::Repair).then_some(cause);
+        let selected = related.chain(closing).fold(own, ResendReason::max);
         self.awaited.remove(&basis.window);
-        if own == Selection::Repair {
+        if own == ResendReason::Repair {
             let later = basis.neighbours.iter().filter(|id| **id > basis.window);
             self.awaited
                 .extend(later.filter(|id| !self.windows.contains_key(id)));
         }
-        let is_touched = self.is_touched(&basis, stored.received, selected);
-        if selected == Selection::None && !self.windows.contains_key(&basis.window) {
-            return (!is_touched).then_some((stored, StepArrivalKind::First, Selection::None));
+        for earlier in basis.neighbours.range(..basis.window) {
+            (self.windows.entry(*earlier)).and_modify(|it| it.end = WindowEnd::Followed);
         }
-        if selected == Selection::Repair {
+        let is_touched = self.is_touched(&basis, stored.received, selected);
+        if selected == ResendReason::None && !self.windows.contains_key(&basis.window) {
+            return (!is_touched).then_some((stored, StepArrivalKind::First, ResendReason::None));
+        }
+        if selected == ResendReason::Repair {
             self.final_at = self.final_at.max(stored.received.after(basis.lateness));
         }
         if self.windows.len() >= MAX_WINDOWS {
@@ -282,6 +305,14 @@ impl ResendTrial {
         }
         let window = self.windows.entry(basis.window).or_default();
         window.readings = window.readings.max(own);
+        if window.end != WindowEnd::Followed {
+            let has_own_end = basis.neighbours.contains(&basis.window);
+            window.end = if has_own_end {
+                WindowEnd::OwnReading
+            } else {
+                WindowEnd::Closed
+            };
+        }
         self.withheld += u64::from(is_touched && !window.is_incomplete);
         window.is_incomplete |= is_touched;
         // Once a result of the window was sent, send its corrections too, even if a gap touches
@@ -289,14 +320,14 @@ impl ResendTrial {
         window.was_sent |= !is_touched;
         window
             .was_sent
-            .then_some((stored, StepArrivalKind::First, Selection::Requested))
+            .then_some((stored, StepArrivalKind::First, ResendReason::Requested))
     }
 
     /// Whether a gap may hide a reading of a result that is emitted at `now`.
-    fn is_touched(&self, basis: &ResultBasis, now: Timestamp, selected: Selection) -> bool {
+    fn is_touched(&self, basis: &ResultBasis, now: Timestamp, selected: ResendReason) -> bool {
         let (first, last) = (basis.since.before(self.lead), now.after(basis.lateness));
         let mut gaps =
-            (self.gaps.iter()).filter(|gap| !gap.is_of_kill || selected != Selection::Repair);
+            (self.gaps.iter()).filter(|gap| !gap.is_of_kill || selected != ResendReason::Repair);
         gaps.any(|gap| gap.from <= last && first < EventTime::from(gap.to))
     }
 }

@@ -290,6 +290,34 @@ async fn readings_with_one_time_keep_their_points_after_a_kill_a_restart_and_a_r
 }
 
 #[tokio::test]
+async fn a_point_is_written_although_influx_line_has_no_room_for_its_state() {
+    const SERIES: u64 = 1_500;
+    let steps = "steps: [time: .t, influx_line: { measurement: m, tags: '{id}', fields: '{v}' }]";
+    let builder = Fixture::builder(|config| config.route(steps).top("limits: { memory: 64 MiB }"));
+    let env = builder
+        .replace("qos: 2", "qos: 1")
+        .between_persistent_brokers()
+        .await;
+    let mut receiver = env.subscriber().await;
+    let reading = |id: u64| {
+        let payload = json!({ "t": *FIRST, "id": id.to_string(), "v": 1 });
+        // The state of a series has its topic.
+        RawPublish::new(format!("t/{id:02000}"), payload.to_string())
+    };
+
+    for first in (0..SERIES).step_by(100) {
+        env.publish((first..first + 100).map(reading)).await;
+        for _ in 0..100 {
+            receiver.recv(TIMEOUT).await.unwrap();
+        }
+    }
+
+    assert_eq!(env.bridge.logs().matches("step_state_not_saved").count(), 1);
+    let status = env.run("status").await;
+    assert!(!status.contains("step_memory_full"), "{status}");
+}
+
+#[tokio::test]
 async fn redriven_readings_with_one_time_get_points_of_their_own_and_a_removed_step_leaves_no_queue()
  {
     let steps = "steps: [time: .t, influx_line: { measurement: m, fields: '{v: (.v | if . > 1 then error end)}' }]";
