@@ -13,12 +13,27 @@ groups:
   - name: bridge
     rules:
       - alert: BridgeDown
-        expr: up{job="bridge"} == 0
+        # A target that answers without the metrics of a bridge counts too: its port may be that of another program.
+        expr: up{job="bridge"} unless on (job, instance) bridge_build_info
         for: 2m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
+          summary: "{{ $labels.instance }} does not answer with the metrics of a bridge"
           runbook: alerts.md#bridgedown
+
+      - alert: BridgeMissing
+        # A target that leaves the service discovery has no `up` any more. Replicas come and go, so this rule looks for a
+        # bridge of the last day that has no target left. Its last line fires while the job has no target at all.
+        expr: >-
+          group by (job, bridge) (last_over_time(bridge_build_info{job="bridge"}[1d])) unless group by (job, bridge) (
+            bridge_build_info or (last_over_time(bridge_build_info[1d]) and on (job, instance) up == 0)
+          )
+          or on () absent(up{job="bridge"})
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "Prometheus has no target for {{ if $labels.bridge }}the bridge {{ $labels.bridge }}{{ else }}the job `bridge`{{ end }}"
+          runbook: alerts.md#bridgemissing
 
       - alert: BridgeSessionDown
         # A standby does not connect its exclusive sessions. If it tries to connect a session, the session is not exclusive.

@@ -48,8 +48,12 @@ tests:
     interval: 1m
     input_series:
       - { series: 'up{job="bridge", instance="a:9090"}', values: 1 0x9 }
+      - { series: 'bridge_build_info{job="bridge", instance="a:9090", bridge="plant-7"}', values: 1 stale }
+      # Another program has this port.
+      - { series: 'up{job="bridge", instance="c:9090"}', values: _ 1x9 }
       # A restart of one minute, and a target of another job.
       - { series: 'up{job="bridge", instance="b:9090"}', values: 1 0 1x8 }
+      - { series: 'bridge_build_info{job="bridge", instance="b:9090", bridge="plant-7"}', values: 1 stale 1x8 }
       - { series: 'up{job="node", instance="a:9100"}', values: 0x10 }
     alert_rule_test:
       - { alertname: BridgeDown, eval_time: 2m30s }
@@ -57,7 +61,44 @@ tests:
         eval_time: 3m
         exp_alerts:
           - exp_labels: { severity: page, job: bridge, instance: "a:9090" }
-            exp_annotations: { summary: "a:9090 does not answer", runbook: alerts.md#bridgedown }
+            exp_annotations: { summary: "a:9090 does not answer with the metrics of a bridge", runbook: alerts.md#bridgedown }
+          - exp_labels: { severity: page, job: bridge, instance: "c:9090" }
+            exp_annotations: { summary: "c:9090 does not answer with the metrics of a bridge", runbook: alerts.md#bridgedown }
+
+  - name: BridgeMissing
+    interval: 1m
+    input_series:
+      # Another bridge gets the address of the vanished one.
+      - { series: 'up{job="bridge", instance="a:9090"}', values: 1x20 }
+      - { series: 'bridge_build_info{job="bridge", instance="a:9090", bridge="vanished"}', values: 1 stale }
+      - { series: 'bridge_build_info{job="bridge", instance="a:9090", bridge="successor"}', values: _ 1x19 }
+      # A rollout gives this bridge a new address.
+      - { series: 'up{job="bridge", instance="b:9090"}', values: 1 stale }
+      - { series: 'bridge_build_info{job="bridge", instance="b:9090", bridge="moved"}', values: 1 stale }
+      - { series: 'up{job="bridge", instance="c:9090"}', values: _ _ 1x18 }
+      - { series: 'bridge_build_info{job="bridge", instance="c:9090", bridge="moved"}', values: _ _ 1x18 }
+      # BridgeDown reports this one.
+      - { series: 'up{job="bridge", instance="d:9090"}', values: 1 0x19 }
+      - { series: 'bridge_build_info{job="bridge", instance="d:9090", bridge="killed"}', values: 1 stale }
+    alert_rule_test:
+      - { alertname: BridgeMissing, eval_time: 2m30s }
+      - alertname: BridgeMissing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: page, job: bridge, bridge: vanished }
+            exp_annotations: { summary: "Prometheus has no target for the bridge vanished", runbook: alerts.md#bridgemissing }
+
+  - name: BridgeMissing, if the job has another name
+    interval: 1m
+    input_series:
+      - { series: 'up{job="mqtt", instance="a:9090"}', values: 1x9 }
+      - { series: 'bridge_build_info{job="mqtt", instance="a:9090", bridge="plant-7"}', values: 1x9 }
+    alert_rule_test:
+      - alertname: BridgeMissing
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: page, job: bridge }
+            exp_annotations: { summary: "Prometheus has no target for the job `bridge`", runbook: alerts.md#bridgemissing }
 
   - name: BridgeSessionDown
     interval: 1m

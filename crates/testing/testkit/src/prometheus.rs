@@ -76,8 +76,36 @@ impl Prometheus {
     /// # Panics
     /// If its folder cannot be written.
     pub fn watch(&self, port: u16) {
+        self.change_targets(|targets| targets.push(target(port)));
+    }
+
+    /// Removes the target at this port, as a service discovery does when a pod is gone.
+    ///
+    /// # Panics
+    /// If its folder cannot be written.
+    pub fn forget(&self, port: u16) {
+        self.change_targets(|targets| targets.retain(|it| *it != target(port)));
+    }
+
+    /// The values of an instant query.
+    ///
+    /// # Panics
+    /// If Prometheus refuses the query.
+    pub async fn query(&self, expression: &str) -> Vec<f64> {
+        let encoded: Vec<_> = expression.bytes().map(|it| format!("%{it:02x}")).collect();
+        let path = format!("/api/v1/query?query={}", encoded.concat());
+        let answer = http::get(self.port.port(), &path).await;
+        let body = answer.expect("Prometheus answers").body;
+        let answer: Value = serde_json::from_str(&body).expect("the answer is JSON");
+        let samples = answer["data"]["result"].as_array();
+        let samples = samples.unwrap_or_else(|| panic!("{expression}: {body}"));
+        let value = |it: &Value| it["value"][1].as_str()?.parse().ok();
+        samples.iter().filter_map(value).collect()
+    }
+
+    fn change_targets(&self, change: impl FnOnce(&mut Vec<String>)) {
         let mut targets = self.targets.lock().expect("no panic while it is held");
-        targets.push(target(port));
+        change(&mut targets);
         let text = json!([{ "targets": *targets }]).to_string();
         let path = |name: &str| self.folder.path().join(name);
         // Write a new file and rename it, because Prometheus could read a half-written one.

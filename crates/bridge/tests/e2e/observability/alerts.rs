@@ -1,6 +1,7 @@
 //! Each condition and each alert is there with its cause, and ends with it: a real Prometheus, the command line and a
 //! real browser watch real bridges.
 
+mod dashboard;
 mod flow;
 mod views;
 
