@@ -10,7 +10,7 @@ use bridge_core::StoreError;
 use crate::disk::{DiskFile, FileSystem, FolderLayout, OpenMode, is_full};
 use crate::format::frame::{self, RecordKind};
 use crate::format::record::encode_seqs;
-use crate::format::segment::{Salt, SegmentHeader};
+use crate::format::segment::{FRAMES_AT, Salt, SegmentHeader};
 
 /// The result of an append.
 #[derive(Debug)]
@@ -29,6 +29,8 @@ pub(crate) struct ActiveSegment {
     pub(crate) salt: Salt,
     /// The position of the next batch, after those that are still being written.
     pub(crate) len: u64,
+    /// The length of its first frame, which has the older segments and all QoS 2 exchanges; 0 if it is not known.
+    first_frame: u64,
 }
 
 /// The file of a segment, for appending. Its owner appends one batch after the other, and never
@@ -129,6 +131,7 @@ impl PreparedSegment {
             appender: SegmentAppender::new(self.file, layout, first_seq),
             salt,
             len: self.len,
+            first_frame: self.len.saturating_sub(FRAMES_AT as u64),
         })
     }
 }
@@ -145,7 +148,16 @@ impl ActiveSegment {
             appender: SegmentAppender::new(file, layout, tail.first_seq),
             salt: tail.salt,
             len: tail.len,
+            first_frame: 0,
         })
+    }
+
+    /// Whether the next batch belongs into this segment, if segments should have `limit` bytes.
+    ///
+    /// Each segment repeats the first frame, so compaction cannot free it. A segment therefore grows until that frame
+    /// is less than the eighth for which compaction copies a segment. Otherwise compaction would never end.
+    pub(crate) fn has_room(&self, limit: u64) -> bool {
+        self.len < limit.max(self.first_frame.saturating_mul(9))
     }
 }
 

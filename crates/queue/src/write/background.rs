@@ -12,7 +12,7 @@ use crate::disk::FileSystem;
 use crate::disk::head::HeadFile;
 use crate::format::segment::Salt;
 use crate::write::JournalWriter;
-use crate::write::active::{ActiveSegment, PreparedSegment, store_error};
+use crate::write::active::{PreparedSegment, store_error};
 
 /// The state of the work that is done in advance.
 #[derive(Debug, Default)]
@@ -44,8 +44,7 @@ impl JournalWriter {
     /// Whether the next batch has to begin a new segment.
     pub(super) fn wants_segment(&self) -> bool {
         let limit = self.options.segment_bytes;
-        let has_room = |active: &ActiveSegment| active.len < limit;
-        !self.active.as_ref().is_some_and(has_room)
+        !self.active.as_ref().is_some_and(|it| it.has_room(limit))
     }
 
     pub(super) fn begin_segment(&mut self) -> Result<(), StoreError> {
