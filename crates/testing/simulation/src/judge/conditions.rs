@@ -159,9 +159,13 @@ pub(super) fn every_condition_has_a_cause(
             (before.flat_map(|(_, it)| it)).any(|it| it.kind == ConditionType::FilterDenied);
         let is_subscribing =
             |it: &Condition| was_denied && it.kind == ConditionType::SourceNotSubscribed;
-        let false_one = conditions
-            .iter()
-            .find(|condition| !has_cause(plan, condition, after) && !is_subscribing(condition))?;
+        // A halted process learns of the end of a fault only when it runs again.
+        let mut halts = plan.faults.iter().filter(|it| it.trouble == Trouble::Halt);
+        let halt =
+            halts.find(|it| (it.at + it.lasts..it.at + it.lasts + SOON / 6).contains(&after));
+        let had_cause = |it: &Condition| halt.is_some_and(|halt| has_cause(plan, it, halt.at));
+        let false_one = (conditions.iter())
+            .find(|it| !has_cause(plan, it, after) && !had_cause(it) && !is_subscribing(it))?;
         Some(Finding::new(
             "I32",
             format!("after {after:?}, no fault is the cause of this condition: {false_one}"),
