@@ -58,7 +58,7 @@ declare global {
 	type DeadLetterGroupView = Schemas['DeadLetterGroupView'];
 	type DeadLetterPage = Schemas['DeadLetterPage'];
 	type DeadLetterView = Schemas['DeadLetterView'];
-	type EventView = Schemas['EventView'];
+	type IncidentView = Schemas['IncidentView'];
 	type InjectResponse = Schemas['InjectResponse'];
 	type JobView = Schemas['JobView'];
 	type LoginResponse = Schemas['LoginResponse'];

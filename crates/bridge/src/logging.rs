@@ -1,27 +1,21 @@
-//! The log: text for people, or JSON for programs. The latest events are also kept in memory for
-//! the operator's page.
+//! The log: text for people, or JSON for programs.
 
 mod buffer;
 mod fields;
 
 use std::backtrace::{Backtrace, BacktraceStatus};
-use std::collections::VecDeque;
 use std::io::{self, IsTerminal as _};
 
 use bridge_core::{Clock as _, SystemClock};
-use bridge_dlq_admin::LogEvent;
 use clap::ValueEnum;
-use parking_lot::Mutex;
-use tracing::{Event, Level, Subscriber};
 use tracing_appender::non_blocking::WorkerGuard;
+use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::ParseError;
 use tracing_subscriber::fmt::{self, format::Writer, time::FormatTime, writer::BoxMakeWriter};
-use tracing_subscriber::layer::{Context, SubscriberExt as _};
 use tracing_subscriber::util::SubscriberInitExt as _;
-use tracing_subscriber::{EnvFilter, Layer};
 
 use self::buffer::{Buffer, LogCounters};
-use self::fields::{EscapedJson, Fields, TextFields};
+use self::fields::{EscapedJson, TextFields};
 
 /// The format of the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -81,10 +75,6 @@ impl std::fmt::Debug for ProcessLog {
 }
 
 impl bridge_service::Log for ProcessLog {
-    fn latest_events(&self) -> Vec<LogEvent> {
-        LATEST.lock().iter().cloned().collect()
-    }
-
     fn lost_lines(&self) -> u64 {
         lost_lines()
     }
@@ -95,43 +85,6 @@ impl bridge_service::Log for ProcessLog {
         if let Err(failure) = filter.and_then(set) {
             tracing::error!(event = "log_level_not_set", error = %failure);
         }
-    }
-}
-
-/// How many events are kept for the operator's page.
-const MAX_EVENTS: usize = 200;
-
-/// The latest events, the oldest first.
-static LATEST: Mutex<VecDeque<LogEvent>> = Mutex::new(VecDeque::new());
-
-/// Adds each event to [`LATEST`], except audit events and those below the level `info`.
-struct Latest;
-
-impl<S: Subscriber> Layer<S> for Latest {
-    fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
-        if event.metadata().target() == "audit" {
-            return;
-        }
-        let level = match *event.metadata().level() {
-            Level::ERROR => "error",
-            Level::WARN => "warn",
-            Level::INFO => "info",
-            _ => return,
-        };
-        let mut fields = Fields::default();
-        event.record(&mut fields);
-        let (event, text) = fields.into_event_and_text();
-        let event = LogEvent {
-            at: SystemClock::new().wall(),
-            level,
-            event,
-            text,
-        };
-        let mut latest = LATEST.lock();
-        if latest.len() >= MAX_EVENTS {
-            latest.pop_front();
-        }
-        latest.push_back(event);
     }
 }
 
@@ -192,7 +145,7 @@ fn install(
                 .with_filter_reloading();
             let handle = builder.reload_handle();
             let set = move |filter: LogFilter| Ok(handle.reload(filter.with_audit()?)?);
-            (builder.finish().with(Latest).try_init(), Box::new(set))
+            (builder.finish().try_init(), Box::new(set))
         }
         LogFormat::Json => {
             let builder = builder
@@ -204,7 +157,7 @@ fn install(
                 .with_filter_reloading();
             let handle = builder.reload_handle();
             let set = move |filter: LogFilter| Ok(handle.reload(filter.with_audit()?)?);
-            (builder.finish().with(Latest).try_init(), Box::new(set))
+            (builder.finish().try_init(), Box::new(set))
         }
     };
     started.map_err(|error| anyhow::anyhow!("cannot start the log: {error}"))?;

@@ -15,8 +15,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, DeadLetterSelector, MessageId, Name, ReadLimit, Seq, StoreError,
-    StoredEntry, StoredMessage, Timestamp, Topic, View,
+    BindingKey, DeadLetterInfo, DeadLetterSelector, MessageId, Name, QueueId, ReadLimit, Seq,
+    StoreError, StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
 use bridge_runtime::{Condition, ConditionType, Severity};
 use bridge_trail::{PayloadDigest, TrailGap, TrailQuery};
@@ -183,6 +183,20 @@ impl MessageFilter {
 }
 
 impl Control {
+    /// The first names of the renamed bindings that `query` selects: see [`TrailQuery::former_names`]. A name that
+    /// another binding has now is left out.
+    pub fn former_names(&self, query: &TrailQuery) -> Vec<BindingKey> {
+        let Ok(shared) = self.running() else {
+            return Vec::new();
+        };
+        let topology = shared.runtime.topology.current();
+        let bindings = (topology.routes.iter()).flat_map(|route| route.keys().zip(&route.bindings));
+        let selected = bindings.filter(|(key, _)| query.matches_binding(key));
+        let ids = selected.map(|(_, spec)| QueueId::binding_of(&spec.queue_key));
+        ids.filter(|id| !topology.bindings.contains_key(id))
+            .collect()
+    }
+
     /// One page of the messages that match `filter`. A search for an id follows the message through
     /// all its redrives. A search by content finds originals in the archive with what became of them,
     /// and then waiting messages.

@@ -87,6 +87,12 @@ export function messages(hash) {
 		h('b', {}, 'This result may be incomplete:'),
 		h('ul', {}),
 	);
+	const incidents = h(
+		'div',
+		{ class: 'notice warn', hidden: true },
+		h('b', {}, 'Incidents in this time:'),
+		h('ul', {}),
+	);
 	const list = h('div', {});
 	const more = h('button', { type: 'button', hidden: true, click: () => load() }, 'Continue the search');
 	const root = h(
@@ -100,6 +106,7 @@ export function messages(hash) {
 		form(wanted),
 		h('div', { class: 'list-head' }, said, bar, cancel, h('div', { class: 'tools' }, all)),
 		unsearched,
+		incidents,
 		list,
 		h('p', { class: 'paging' }, more),
 	);
@@ -151,6 +158,11 @@ export function messages(hash) {
 		page.hints.forEach((hint) => hints.add(hint));
 		unsearched.hidden = gaps.size === 0;
 		find(unsearched, 'ul').replaceChildren(...[...gaps].map((gap) => h('li', {}, visible(localTimes(gap)))));
+		for (const { text } of page.incidents ?? []) {
+			if (!seen.has(text)) find(incidents, 'ul').append(h('li', {}, visible(localTimes(text))));
+			seen.add(text);
+			incidents.hidden = false;
+		}
 		if (page.progress) {
 			archived += page.progress.searched;
 			Object.assign(bar, { value: page.progress.percent, hidden: false });

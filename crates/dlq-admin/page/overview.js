@@ -4,13 +4,13 @@ import { alarms } from './alarms.js';
 import { get } from './api.js';
 import { conditions } from './conditions.js';
 import { h } from './dom.js';
-import { events } from './events.js';
 import { flow } from './flow.js';
 import { atReplica } from './format.js';
 import { join } from './model.js';
 import { replicas } from './replicas.js';
 import { routes } from './routes.js';
 import { sessions } from './sessions.js';
+import { timeline } from './timeline.js';
 import { totals } from './totals.js';
 
 /**
@@ -36,7 +36,7 @@ export function overview(hash) {
 		totals(),
 		sessions(),
 		replicas(),
-		events(),
+		timeline(),
 	];
 	const raised = alarms();
 	const rest = h(
@@ -45,9 +45,9 @@ export function overview(hash) {
 		raised.root,
 		h('div', { class: 'picture' }, picture.root, sums.root),
 		list.root,
+		happened.root,
 		others.root,
 		links.root,
-		happened.root,
 	);
 	const watch = setInterval(health.check, 1000);
 	const root = h(
@@ -74,7 +74,7 @@ export function overview(hash) {
 		const { items: reported } = await get('/api/v1/conditions');
 		if (turn !== turns) return;
 		health.show(reported, bridge, asked);
-		const types = String([...new Set(reported.map((condition) => condition.type))]);
+		const types = String([...new Set(reported.map((condition) => condition.type))].sort());
 		if (hasChanged || known?.types !== types || asked - known.asked >= bridge.bindings * PACE_PER_BINDING) {
 			const lists = await loadLists();
 			if (turn !== turns) return;
@@ -88,7 +88,7 @@ export function overview(hash) {
 		others.show(members);
 		sums.show(model.bindings);
 		rest.hidden = false;
-		await Promise.all([sums.refresh(), happened.refresh()]);
+		await Promise.all([sums.refresh(), happened.refresh(bridge, types)]);
 	}
 	return { root, title: 'Overview', refresh, outdated: health.outdated };
 }

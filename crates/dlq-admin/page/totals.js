@@ -5,16 +5,16 @@ import { find, h, say, svg } from './dom.js';
 import { atReplica, bytes, clock, duration, number, rate, secondsSince, zone } from './format.js';
 import { sums } from './model.js';
 
-/** How often the bridge has a new point, in milliseconds. */
+/** How often the points are loaded, in milliseconds. */
 const PACE = 30_000;
 const [WIDTH, HEIGHT] = [300, 40];
 /**
- * The title of each tile, its field in the sums, its value in a point of the history, and its format.
+ * The title of each tile, its field in the sums, its value in the point of a minute, and its format.
  * @type {[string, keyof Sums, (point: PointView) => number, (value: number) => string][]}
  */
 const TILES = [
-	['Received / s', 'received', (point) => point.received, rate],
-	['Delivered / s', 'delivered', (point) => point.delivered, rate],
+	['Received / s', 'received', (point) => point.received / 60, rate],
+	['Delivered / s', 'delivered', (point) => point.delivered / 60, rate],
 	['Queued', 'queued', (point) => point.queued, number],
 	['Dead letters', 'dead', (point) => point.dead_letters, number],
 ];

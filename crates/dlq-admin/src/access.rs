@@ -33,17 +33,9 @@ pub(crate) async fn authorize(
     Ok(Response::from_parts(head, Body::from(value.to_string())))
 }
 
-/// Hides what a destination has said, which the bridge always quotes as `“…”`. Many servers repeat a part
-/// of the message in an error, and that text is a part of conditions, log events and search results.
+/// Hides what a destination has said. That text is a part of conditions and search results.
 pub(crate) fn hide_quotation(text: &mut String) {
-    if let Some(start) = text.find('“') {
-        // The destination may have used these marks too.
-        let end = text.rfind('”').filter(|end| *end > start);
-        text.replace_range(
-            start..end.map_or(text.len(), |end| end + '”'.len_utf8()),
-            HIDDEN,
-        );
-    }
+    bridge_core::escape::replace_quotation(text, HIDDEN);
 }
 
 /// Works on a whole response, so that no view can forget it. Only fields with topics are left

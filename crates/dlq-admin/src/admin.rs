@@ -174,11 +174,7 @@ async fn watch(app: Arc<AppState>, certificates: Option<Arc<ServerCertificate>>)
         let polling = tokio::task::spawn_blocking(move || {
             let now = app.clock.monotonic();
             let metrics = app.bridge.metrics();
-            let totals = app.rates().sample(now, &metrics);
-            if let Some(status) = app.bridge.status() {
-                let at = app.clock.wall();
-                app.history().record(now, at, totals, &status);
-            }
+            app.rates().sample(now, &metrics);
             if let Some(tokens) = changed {
                 app.auth.set_tokens(&tokens);
             }

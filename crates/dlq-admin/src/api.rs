@@ -5,7 +5,6 @@ pub(crate) mod configuration;
 pub(crate) mod dead_letters;
 pub(crate) mod delete;
 pub(crate) mod delivery;
-pub(crate) mod events;
 pub(crate) mod jobs;
 pub(crate) mod login;
 pub(crate) mod messages;
@@ -17,6 +16,7 @@ mod selection;
 pub(crate) mod state;
 mod table;
 pub(crate) mod tap;
+pub(crate) mod timeline;
 
 use std::sync::Arc;
 
@@ -85,8 +85,12 @@ pub(crate) fn calls() -> CallTable {
         .route("/api/v1/bindings", (Viewer, Bridge), get(state::bindings))
         .route("/api/v1/replicas", (Viewer, Bridge), get(replicas::list))
         .route("/api/v1/leave", (Admin, Process), post(replicas::leave))
-        .route("/api/v1/history", (Viewer, Process), get(events::history))
-        .route("/api/v1/events", (Viewer, Process), get(events::events))
+        .route("/api/v1/history", (Viewer, Bridge), get(timeline::history))
+        .route(
+            "/api/v1/incidents",
+            (Viewer, Bridge),
+            get(timeline::incidents),
+        )
         .route(
             "/api/v1/messages/{entry}",
             (Reader, Bridge),

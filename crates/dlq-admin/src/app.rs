@@ -17,7 +17,6 @@ use tracing::error;
 use crate::audit::{AuditRecord, Auditor};
 use crate::auth::{Auth, Principal};
 use crate::bridge::ManagedBridge;
-use crate::history::History;
 use crate::mailbox::{CallState, ForwardedRequest, ForwardedResponse, Mailbox};
 use crate::problem::{Problem, ProblemKind};
 use crate::rates::RateWindow;
@@ -38,7 +37,6 @@ pub(crate) struct AppState {
     reading_actions: Arc<tokio::sync::Mutex<()>>,
     pub(crate) clock: Arc<dyn Clock>,
     rates: Mutex<RateWindow>,
-    history: Mutex<History>,
     pub(crate) others: Mutex<OtherReplicas>,
     /// Reaches the other replicas; `None` without a shared queue.
     pub(crate) mailbox: Option<Arc<Mailbox>>,
@@ -76,7 +74,6 @@ impl AppState {
             auth,
             clock,
             rates: Mutex::default(),
-            history: Mutex::default(),
             others: Mutex::default(),
             exchange_turn: Semaphore::new(1),
             leave_turn: Semaphore::new(1),
@@ -167,10 +164,6 @@ impl AppState {
 
     pub(crate) fn rates(&self) -> MutexGuard<'_, RateWindow> {
         self.rates.lock()
-    }
-
-    pub(crate) fn history(&self) -> MutexGuard<'_, History> {
-        self.history.lock()
     }
 
     /// Waits until all changes have ended.

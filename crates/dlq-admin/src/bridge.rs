@@ -68,10 +68,6 @@ pub trait ManagedBridge: Send + Sync + 'static {
     fn tokens(&self) -> Option<Vec<NamedToken>> {
         None
     }
-    /// The latest events of the log, the oldest first.
-    fn events(&self) -> Vec<LogEvent> {
-        Vec::new()
-    }
     /// Reads the configuration file again and applies the changes. Returns one line for each
     /// change. `force` confirms a change that would be refused.
     ///
@@ -89,19 +85,6 @@ pub trait ManagedBridge: Send + Sync + 'static {
         let _ = text;
         Box::pin(ready(Err(ReloadError::NoFile)))
     }
-}
-
-/// An event of the log.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LogEvent {
-    /// When it was logged.
-    pub at: Timestamp,
-    /// `error`, `warn` or `info`.
-    pub level: &'static str,
-    /// The name of the event.
-    pub event: String,
-    /// The message and the other fields.
-    pub text: String,
 }
 
 /// Why a reload has changed nothing.

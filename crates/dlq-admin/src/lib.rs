@@ -33,7 +33,6 @@ mod bridge;
 pub mod client;
 mod error;
 mod guard;
-mod history;
 mod listener;
 mod local;
 mod mailbox;
@@ -52,7 +51,7 @@ pub use api::resend::resume_resends;
 pub use audit::{AuditGuard, AuditRecord, Auditor, NotRecorded};
 pub use auth::{AccessRole, NamedToken, Token, TokenOrigin};
 pub use bridge::{
-    BridgeInfo, LeaseHolder, LeaseStatus, LogEvent, ManagedBridge, ReloadError, SessionSummary,
+    BridgeInfo, LeaseHolder, LeaseStatus, ManagedBridge, ReloadError, SessionSummary,
 };
 pub use error::{FileError, InvalidToken, StartError};
 pub use listener::TlsFiles;

@@ -8,8 +8,8 @@ use utoipa::{Modify, OpenApi};
 use crate::api::dead_letters::{self, change, export, import};
 use crate::api::scope::{self, Scope};
 use crate::api::{
-    actions, configuration, delivery, events, jobs, login, messages, queues, replicas, resend,
-    state, tap,
+    actions, configuration, delivery, jobs, login, messages, queues, replicas, resend, state, tap,
+    timeline,
 };
 
 #[derive(OpenApi)]
@@ -39,8 +39,8 @@ use crate::api::{
         state::bindings,
         replicas::list,
         replicas::leave,
-        events::history,
-        events::events,
+        timeline::history,
+        timeline::incidents,
         messages::list,
         messages::show,
         messages::try_now,

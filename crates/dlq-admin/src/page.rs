@@ -53,7 +53,6 @@ const ASSETS: [Asset; 27] = [
     script!("app.js"),
     script!("conditions.js"),
     script!("dom.js"),
-    script!("events.js"),
     script!("flow.js"),
     script!("format.js"),
     script!("inject.js"),
@@ -69,6 +68,7 @@ const ASSETS: [Asset; 27] = [
     script!("routes.js"),
     script!("sessions.js"),
     script!("tail.js"),
+    script!("timeline.js"),
     script!("totals.js"),
     script!("unbound.js"),
 ];

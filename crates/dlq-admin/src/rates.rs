@@ -41,19 +41,12 @@ type Sample = BTreeMap<BindingKey, BindingCounts>;
 pub(crate) struct RateWindow(VecDeque<(Duration, Sample)>);
 
 impl RateWindow {
-    /// Adds a reading. Returns how many messages all bindings together have received and delivered.
-    pub(crate) fn sample(&mut self, now: Duration, metrics: &[MetricFamily]) -> (u64, u64) {
+    /// Adds a reading.
+    pub(crate) fn sample(&mut self, now: Duration, metrics: &[MetricFamily]) {
         if self.0.len() >= SAMPLES {
             self.0.pop_front();
         }
-        let sample = counts(metrics);
-        let sum = |pick: fn(&BindingCounts) -> u64| sample.values().map(pick).sum();
-        let totals = (
-            sum(|counts| counts.received),
-            sum(|counts| counts.delivered),
-        );
-        self.0.push_back((now, sample));
-        totals
+        self.0.push_back((now, counts(metrics)));
     }
 
     /// The rates of `binding`; `None` before the second reading.

@@ -9,6 +9,7 @@ mod jobs;
 mod messages;
 mod queues;
 mod state;
+mod timeline;
 
 pub use actions::*;
 pub use configuration::*;
@@ -18,6 +19,7 @@ pub use jobs::*;
 pub use messages::*;
 pub use queues::*;
 pub use state::*;
+pub use timeline::*;
 
 /// The largest `limit` of a page.
 pub(crate) const MAX_PAGE_SIZE: u64 = 1_000;

@@ -5,6 +5,7 @@ pub(crate) mod diagnosis;
 mod events;
 mod retired;
 mod throughput;
+mod timeline;
 pub(crate) mod trend;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,7 +18,7 @@ use bridge_core::{
     BindingKey, Clock, DeliveryStore, LinkState, Name, RaisedAlarm, SourceState, Store, StoreUsage,
     Timestamp, TopicFilter,
 };
-use bridge_trail::Trail;
+use bridge_trail::{MessageCounts, Trail};
 use parking_lot::{Mutex, MutexGuard};
 use tracing::{error, info, warn};
 
@@ -28,6 +29,7 @@ use crate::reconcile::restore;
 use crate::route::covered_outage::covered_outage;
 use crate::status::diagnosis::{BindingFacts, SourceFacts};
 use crate::status::throughput::Throughput;
+use crate::status::timeline::{Timeline, TimelineRecord};
 use crate::status::trend::{BindingTrend, StallWatch};
 use crate::telemetry::ages::ClockReading;
 use crate::telemetry::condition::{Condition, ConditionChange, ConditionList, Severity, Symptom};
@@ -147,6 +149,7 @@ pub struct BindingStatus {
 #[derive(Debug, Default)]
 struct StatusMemory {
     conditions: ConditionList,
+    timeline: Timeline,
     trends: BTreeMap<BindingKey, BindingTrend>,
     /// For how long each destination has given no verdict.
     answers: BTreeMap<Name, StallWatch>,
@@ -429,6 +432,7 @@ impl StatusReader {
         let status = self.status();
         let changes = self.memory().conditions.take_changes(self.now());
         changes.iter().for_each(log);
+        self.record_timeline(false);
         let sources = self.events.sources();
         let is_events = |name: &Name| sources.iter().any(|source| source.session() == name);
         for source in &sources {
@@ -443,6 +447,32 @@ impl StatusReader {
             );
         }
         status
+    }
+
+    /// Records the end of all conditions, and the counts of the last minute. Call it after the routes have stopped.
+    pub fn end(&self) {
+        self.record_timeline(true);
+    }
+
+    fn record_timeline(&self, is_last: bool) {
+        let (topology, now, clock) = (self.topology.current(), self.now(), self.clock.history());
+        let mut memory = self.memory();
+        // The key of the queue stays the same when a binding is renamed.
+        let counts = topology.in_order().map(|(_, spec, binding)| {
+            let counts = counts_of(&binding.status(), &binding.usage());
+            (spec.queue_key.clone(), counts)
+        });
+        let open = (!is_last).then(|| memory.conditions.open());
+        let timeline = &mut memory.timeline;
+        let mut records = timeline.note_conditions(open.unwrap_or_default(), now, clock);
+        records.extend(timeline.note_counts(counts.collect(), now.wall, clock));
+        records.extend(is_last.then(|| timeline.end_minute()).flatten());
+        for record in records {
+            match record {
+                TimelineRecord::Incident(id, incident) => self.trail.record_incident(id, incident),
+                TimelineRecord::Minute(at, counts) => self.trail.record_minute(at, counts),
+            }
+        }
     }
 
     /// Counts messages that bindings have got from other replicas, minus those that other replicas
@@ -551,6 +581,20 @@ fn sessions(topology: &Topology, standby: &BTreeSet<Name>) -> RuntimeStatus {
             .map(|(name, sink)| (name.clone(), sink.link()))
             .collect(),
         ..RuntimeStatus::default()
+    }
+}
+
+/// What a binding has done since its start, and what waits there now.
+fn counts_of(lane: &LaneStatus, usage: &StoreUsage) -> MessageCounts {
+    MessageCounts {
+        received: lane.activity.received,
+        filtered: lane.steps.iter().map(|step| step.dropped).sum(),
+        delivered: lane.activity.delivered,
+        dropped: lane.activity.dropped,
+        dead_lettered: lane.activity.dead_lettered,
+        queued: usage.queue.entries,
+        deferred: usage.deferred.entries,
+        dead_letters: usage.dead_letters.entries,
     }
 }
 

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use bridge_control::Control;
 use bridge_core::{BoxFuture, Clock, Name};
-use bridge_dlq_admin::LogEvent;
 use bridge_lease::LeaseStore;
 use bridge_runtime::Annotate;
 use tokio::runtime::Handle;
@@ -45,9 +44,6 @@ pub struct Environment {
 
 /// The subscriber that receives the events of `tracing`.
 pub trait Log: Send + Sync + fmt::Debug {
-    /// The latest events, the oldest first.
-    fn latest_events(&self) -> Vec<LogEvent>;
-
     /// How many lines could not be written.
     fn lost_lines(&self) -> u64;
 

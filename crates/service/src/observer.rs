@@ -9,8 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use bridge_core::{BoxFuture, Clock, LinkState, Name, QoS, Replicas, StateStore, Timestamp};
 use bridge_dlq_admin::{
-    BridgeInfo, LeaseStatus, LogEvent, ManagedBridge, NamedToken, ReloadError, ReloadPlan,
-    SessionSummary,
+    BridgeInfo, LeaseStatus, ManagedBridge, NamedToken, ReloadError, ReloadPlan, SessionSummary,
 };
 use bridge_runtime::{
     ConditionType, LeaveFacts, QueueRecorder, RuntimeStatus, ServiceFacts, StatusReader, Symptom,
@@ -212,6 +211,11 @@ impl Observer {
         (!self.is_stopping()).then(|| self.overview.check())
     }
 
+    /// Records the end of all conditions, and the counts of the last minute.
+    pub(crate) fn end_timeline(&self) {
+        self.overview.end();
+    }
+
     /// The current values of all metrics, in the order of their names.
     pub fn metrics(&self) -> Vec<MetricFamily> {
         let (mut samples, applied) = (Samples::default(), self.applied());
@@ -372,11 +376,6 @@ impl ManagedBridge for Observer {
 
     fn tokens(&self) -> Option<Vec<NamedToken>> {
         Some(self.config().admin.as_ref()?.tokens.clone())
-    }
-
-    fn events(&self) -> Vec<LogEvent> {
-        let log = self.log.as_ref();
-        log.map(|log| log.latest_events()).unwrap_or_default()
     }
 
     fn configured(&self) -> Option<Timestamp> {

@@ -315,6 +315,7 @@ impl Service {
                 checkpoints.stop().await;
             }
             let stopped = self.runtime.shutdown(drain_timeout).await;
+            self.observer.end_timeline();
             drop((self.controller, self.background));
             OptionFuture::from(self.storage.replica().map(Replica::hand_over)).await;
             if let Some(lease) = &self.lease {

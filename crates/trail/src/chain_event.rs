@@ -1,9 +1,11 @@
-//! The events in the chain: what operators did, and what retention deleted. Each is one JSON object.
+//! The events in the chain: what operators did, what retention deleted, and the timeline of the bridge. Each is one JSON object.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use bridge_core::{EntryId, Timestamp};
 use serde::{Deserialize, Serialize};
+
+use crate::timeline::{Incident, MessageCounts, RecordedTime};
 
 /// The content of an event block.
 #[derive(Debug, Serialize, Deserialize)]
@@ -13,6 +15,18 @@ pub(crate) enum ChainEvent {
     Retention(RetentionRecord),
     /// Gives the first checkpoint of a run a block to name.
     Start {},
+    /// All records of one condition have the same `id` within their chain.
+    Incident {
+        id: u64,
+        incident: Incident<RecordedTime>,
+    },
+    /// The counts of the minute in which `at` lies. `previous` is the position of the previous minute in the segment,
+    /// or 0. The block itself names the previous event that is no minute, so other readers skip the minutes.
+    Minute {
+        at: RecordedTime,
+        counts: MessageCounts,
+        previous: u64,
+    },
 }
 
 /// Something that an operator did. The trail has it in parts: the first is written before the action

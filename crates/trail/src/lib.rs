@@ -7,7 +7,8 @@
 //! [`Trail::search`] reads the blocks while they are written. [`verify`] shows whether a block was
 //! changed or removed.
 //!
-//! It also records what operators do ([`Trail::record_action`]), and can be signed.
+//! It also records what operators do ([`Trail::record_action`]) and what happens to the bridge itself
+//! ([`Trail::incidents`]), and can be signed.
 //!
 //! The trail never contains a payload, only its length, its digest, and the key that a route names.
 //! The [`Archive`] has the received messages themselves, in a chain of its own.
@@ -33,6 +34,7 @@ mod spool;
 mod storage;
 mod summary;
 mod text;
+mod timeline;
 mod verify;
 mod writer;
 #[doc(hidden)]
@@ -46,7 +48,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
-use bridge_core::{Clock, Message, Timestamp};
+use bridge_core::{Clock, ClockHistory, Message, Timestamp};
 use tracing::warn;
 
 pub use self::archive::{Archive, ArchiveBlock, ArchiveQuery, ArchiveScan, ErasedPart};
@@ -75,6 +77,7 @@ pub use self::storage::{
 };
 pub use self::summary::SegmentSummary;
 pub use self::text::TextSearch;
+pub use self::timeline::{FoundIncidents, Incident, MessageCounts, RecordedTime};
 pub use self::verify::{IntegrityError, IntegrityErrorKind, VerifyOptions, VerifyReport, verify};
 pub use self::writer::TrailRetention;
 use self::writer::TrailWriter;
@@ -375,12 +378,62 @@ impl Trail {
             .iter()
             .filter_map(|event| match ChainEvent::from_bytes(event)? {
                 ChainEvent::Action(part) => Some(part),
-                ChainEvent::Retention(_) | ChainEvent::Start {} => None,
+                _ => None,
             });
         Ok(RecordedActions {
             actions: OperatorAction::join(chained.chain(offline.parts)),
             is_damaged: damaged > 0 || offline.is_damaged,
         })
+    }
+
+    /// Records the present state of a condition. All its records have the same `id`. Nothing waits for the storage.
+    pub fn record_incident(&self, id: u64, incident: Incident<RecordedTime>) {
+        if let Some(recorder) = &self.recorder {
+            // If the storage fails, the event stays queued, or counts as lost.
+            drop(recorder.flush(Some(ChainEvent::Incident { id, incident }.to_bytes())));
+        }
+    }
+
+    /// Records the counts of the minute in which `at` lies. Nothing waits for the storage.
+    pub fn record_minute(&self, at: RecordedTime, counts: MessageCounts) {
+        if let Some(recorder) = &self.recorder {
+            recorder.add_minute((at, counts));
+        }
+    }
+
+    /// The latest `most` incidents that are wanted, with the times that `clock` has corrected. This call blocks the
+    /// thread.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the storage cannot be read.
+    pub fn incidents(
+        &self,
+        clock: &ClockHistory,
+        is_wanted: &dyn Fn(&Incident) -> bool,
+        most: usize,
+    ) -> io::Result<FoundIncidents> {
+        let Some(storage) = self.storage.as_deref() else {
+            return Ok(FoundIncidents::default());
+        };
+        let gaps = self.gaps(None, None)?.gaps;
+        timeline::incidents(storage, gaps, clock, (is_wanted, most))
+    }
+
+    /// Calls `each` with the counts of every minute from `since` on, and with their replica in a shared trail. A minute
+    /// without messages has no counts, and one with a restart has several. This call blocks the thread.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the storage cannot be read.
+    pub fn visit_minutes(
+        &self,
+        since: Timestamp,
+        clock: &ClockHistory,
+        each: &mut dyn FnMut(Timestamp, Option<String>, MessageCounts),
+    ) -> io::Result<()> {
+        let storage = self.storage.as_deref();
+        storage.map_or(Ok(()), |it| timeline::visit_minutes(it, since, clock, each))
     }
 
     /// Signs a checkpoint for everything that was recorded so far.

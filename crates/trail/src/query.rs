@@ -26,6 +26,8 @@ pub struct TrailQuery {
     pub route: Option<Name>,
     /// Only bindings of this name.
     pub binding: Option<Name>,
+    /// The names that these bindings had before they were renamed. Their records match too.
+    pub former_names: Vec<BindingKey>,
     /// Only messages that the bridge received at this time or later.
     pub since: Option<Timestamp>,
     /// Only messages that the bridge received before this time.
@@ -45,6 +47,11 @@ impl TrailQuery {
     pub fn matches_binding(&self, binding: &BindingKey) -> bool {
         let is = |wanted: &Option<Name>, name| wanted.as_ref().is_none_or(|wanted| wanted == name);
         is(&self.route, &binding.route) && is(&self.binding, &binding.binding)
+    }
+
+    /// Like [`Self::matches_binding`], for the name that a binding had at the time of a record.
+    pub fn matches_recorded_binding(&self, binding: &BindingKey) -> bool {
+        self.matches_binding(binding) || self.former_names.contains(binding)
     }
 
     /// Whether the query matches a message that has this id, arrived at `received`, and was made from
@@ -85,7 +92,7 @@ impl TrailQuery {
 
     pub(crate) fn matches_path(&self, path: &MessagePath) -> bool {
         let is_wanted = match &path.binding {
-            Some(binding) => self.matches_binding(binding),
+            Some(binding) => self.matches_recorded_binding(binding),
             None => self.route.is_none() && self.binding.is_none(),
         };
         is_wanted

@@ -18,6 +18,7 @@ use crate::block::records::RecordColumns;
 use crate::key;
 use crate::record::{PayloadDigest, TrailRecord};
 use crate::signing::Checkpoint;
+use crate::timeline::{MessageCounts, RecordedTime};
 use crate::writer::{RETENTION_INTERVAL, TrailWriter};
 
 /// How long records wait in memory. If the bridge is killed, these records are lost.
@@ -26,6 +27,9 @@ const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_WAIT: Duration = Duration::from_secs(2);
 /// With more unwritten blocks than this, messages wait for the writer, because a kill would lose them all.
 const MAX_WAITING_BLOCKS: usize = 3;
+
+/// The counts of this many minutes wait for a storage that fails. The oldest ones are forgotten first.
+const MAX_WAITING_MINUTES: usize = 1_440;
 
 /// Up to this size, the digest of a payload costs less than handing the payload to the writer thread.
 const SMALL_PAYLOAD_BYTES: usize = 512;
@@ -68,6 +72,7 @@ struct RecordBuffer {
     events: VecDeque<Vec<u8>>,
     /// Their size in bytes.
     event_bytes: usize,
+    minutes: VecDeque<(RecordedTime, MessageCounts)>,
     /// How many records were lost since the last block.
     lost: u64,
     /// How many were lost before that.
@@ -240,6 +245,7 @@ impl RecordBuffer {
     fn is_idle(&self) -> bool {
         self.records.is_empty()
             && self.messages.is_empty()
+            && self.minutes.is_empty()
             && self.problem.is_none()
             && !self.has_less_space
             && !self.should_flush()
@@ -334,6 +340,15 @@ impl Recorder {
         if was_empty || waiting.should_flush() {
             self.changed.notify_one();
         }
+    }
+
+    pub(crate) fn add_minute(&self, minute: (RecordedTime, MessageCounts)) {
+        let mut waiting = self.lock();
+        if waiting.minutes.len() >= MAX_WAITING_MINUTES {
+            waiting.minutes.pop_front();
+        }
+        waiting.minutes.push_back(minute);
+        self.changed.notify_one();
     }
 
     pub(crate) fn begins(&self) -> Option<Timestamp> {
@@ -545,6 +560,10 @@ impl Recorder {
             waiting.event_bytes -= event.len();
             drop(waiting);
             writer.write_event(event, clock.wall())?;
+        }
+        let next_minute = || self.lock().minutes.pop_front();
+        while let Some(minute) = next_minute() {
+            writer.write_minute(minute, clock.wall())?;
         }
         if closing {
             let lost = std::mem::take(&mut self.lock().lost);

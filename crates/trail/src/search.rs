@@ -389,7 +389,7 @@ fn retention_gap(catalog: &TrailCatalog) -> Option<TrailGap> {
 }
 
 /// Whether a replica still reports its progress.
-fn is_running(writer: &ReplicaProgress) -> bool {
+pub(crate) fn is_running(writer: &ReplicaProgress) -> bool {
     !writer.has_ended && writer.age < SILENCE
 }
 

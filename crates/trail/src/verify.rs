@@ -348,7 +348,7 @@ impl Verifier<'_> {
                     report.has_expired_early |= age.as_secs() < record.keep_seconds;
                     return Some(record);
                 }
-                ChainEvent::Start {} => {}
+                ChainEvent::Start {} | ChainEvent::Incident { .. } | ChainEvent::Minute { .. } => {}
             },
         }
         None

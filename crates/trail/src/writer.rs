@@ -21,6 +21,7 @@ use crate::segment::{self, BlockReader, HEADER};
 use crate::signing::{Checkpoint, SigningKey};
 use crate::storage::{TrailCatalog, TrailSegment, TrailStorage};
 use crate::summary::SegmentSummary;
+use crate::timeline::{MessageCounts, RecordedTime};
 use crate::{key_filter, spool};
 
 /// A chain is split into about this many segments, so that its oldest part can be deleted.
@@ -98,6 +99,9 @@ struct CurrentSegment {
     summary: SegmentSummary,
     paths: PathDictionary,
     key_hashes: Vec<u64>,
+    /// The positions of the latest minute and of the latest other event, or 0. See [`ChainEvent::Minute`].
+    last_minute: u64,
+    last_other_event: u64,
     /// The period without records that the header contains.
     gap: Option<TrailGap>,
     /// The bytes of the first pending block, and the summary with them. A write that has failed may
@@ -116,6 +120,7 @@ enum PendingBlock {
         lost: u64,
     },
     Event(Vec<u8>),
+    Minute(RecordedTime, MessageCounts),
     Close {
         ends_run: bool,
         lost: u64,
@@ -150,8 +155,13 @@ impl CurrentSegment {
         };
         let (bytes, summary) = self.attempt.insert(attempt);
         storage.append(self.number, bytes, summary)?;
-        if let PendingBlock::Close { ends_run, .. } = block {
-            storage.finish(self.number, summary, *ends_run)?;
+        match block {
+            PendingBlock::Close { ends_run, .. } => {
+                storage.finish(self.number, summary, *ends_run)?
+            }
+            PendingBlock::Event(_) => self.last_other_event = summary.last_event,
+            PendingBlock::Minute(..) => self.last_minute = summary.last_event,
+            PendingBlock::Records { .. } | PendingBlock::Messages { .. } => {}
         }
         self.summary = *summary;
         self.attempt = None;
@@ -173,6 +183,15 @@ impl CurrentSegment {
             }
             PendingBlock::Messages { columns, lost } => encoder.messages(columns, *lost),
             PendingBlock::Event(bytes) => encoder.event(summary.last_event, bytes),
+            &PendingBlock::Minute(at, counts) => {
+                let previous = self.last_minute;
+                let minute = ChainEvent::Minute {
+                    at,
+                    counts,
+                    previous,
+                };
+                encoder.event(self.last_other_event, &minute.to_bytes())
+            }
             PendingBlock::Close { ends_run, lost } => {
                 encoder.close(*ends_run, *lost, &key_filter::build(&mut self.key_hashes))
             }
@@ -362,6 +381,16 @@ impl TrailWriter {
         self.write_pending(now)
     }
 
+    /// Writes the counts of a minute as one block, in the same way as [`TrailWriter::write`].
+    pub(crate) fn write_minute(
+        &mut self,
+        (at, counts): (RecordedTime, MessageCounts),
+        now: Timestamp,
+    ) -> io::Result<()> {
+        self.pending.push_back(PendingBlock::Minute(at, counts));
+        self.write_pending(now)
+    }
+
     /// Closes the segment. This shows that no records are missing after the last one of this run. A
     /// run that has recorded nothing leaves no segment.
     pub(crate) fn end(&mut self, lost: u64, now: Timestamp) -> io::Result<()> {
@@ -481,6 +510,8 @@ impl TrailWriter {
             summary,
             paths: PathDictionary::default(),
             key_hashes: Vec::new(),
+            last_minute: 0,
+            last_other_event: 0,
             gap: self.gap.take(),
             attempt: None,
         });

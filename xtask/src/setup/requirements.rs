@@ -287,7 +287,9 @@ pub const LONG: &[Requirement] = &[
             debian: "prometheus",
             conda: "prometheus",
         },
-        only_for: Some("test(each_condition_and_each_alert) | test(missing_data_is_never_green) | test(every_alert_rule_has_a_test)"),
+        only_for: Some(
+            "test(each_condition_and_each_alert) | test(missing_data_is_never_green) | test(every_alert_rule_has_a_test)",
+        ),
     },
 ];
 

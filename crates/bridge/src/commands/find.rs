@@ -5,7 +5,7 @@ mod content;
 use std::process::ExitCode;
 
 use bridge_dlq_admin::client as api;
-use bridge_dlq_admin::types::{MessageQuery, MessageView};
+use bridge_dlq_admin::types::{IncidentView, MessageQuery, MessageView};
 use clap::Args;
 use serde_json::json;
 
@@ -69,7 +69,7 @@ async fn find(
     ];
     let mut table = Table::new(columns.map(Column::Left));
     let (mut messages, mut gaps, mut hints) = (Vec::new(), Vec::new(), Vec::new());
-    let mut cursor = None;
+    let (mut cursor, mut incidents) = (None, Vec::new());
     let more = loop {
         // A page can have a next page that is empty. So search for one more message than wanted.
         let left = args.limit.max(1).saturating_sub(messages.len());
@@ -83,6 +83,7 @@ async fn find(
             output::print(table.render(page.items.iter().map(row)))?;
         }
         messages.extend(page.items);
+        incidents.extend(page.incidents);
         add_new(&mut gaps, page.gaps);
         add_new(&mut hints, page.hints);
         cursor = page.next;
@@ -95,11 +96,12 @@ async fn find(
         hints.clear();
     }
     if found && args.payload {
-        return content::with_payloads(client, args, query, (messages, gaps, more)).await;
+        return content::with_payloads(client, args, query, (messages, gaps, incidents, more))
+            .await;
     }
     if args.json {
         output::print_json(
-            &json!({ "messages": messages, "more": more, "gaps": gaps, "hints": hints }),
+            &json!({ "messages": messages, "more": more, "gaps": gaps, "hints": hints, "incidents": incidents }),
         )?;
     } else {
         let mut text = Text::default();
@@ -121,6 +123,7 @@ async fn find(
         for line in gaps.iter().chain(&hints) {
             text.sentence(line);
         }
+        add_incidents(&mut text, &incidents);
         output::print(text)?;
     }
     Ok(exit::status(found))
@@ -145,11 +148,20 @@ fn whereabouts(message: &MessageView) -> String {
     format!("{resent}{}", output::local_times(&message.whereabouts))
 }
 
-/// Adds the sentences that are not there yet.
-fn add_new(all: &mut Vec<String>, more: Vec<String>) {
-    for sentence in more {
-        if !all.contains(&sentence) {
-            all.push(sentence);
+fn add_incidents(text: &mut Text, incidents: &[IncidentView]) {
+    if !incidents.is_empty() {
+        text.line("incidents in this time:");
+    }
+    for incident in incidents {
+        text.line(format!("  {}", output::local_times(&incident.text)));
+    }
+}
+
+/// Adds the items that are not there yet.
+fn add_new<T: PartialEq>(all: &mut Vec<T>, more: Vec<T>) {
+    for item in more {
+        if !all.contains(&item) {
+            all.push(item);
         }
     }
 }

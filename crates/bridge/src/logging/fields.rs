@@ -16,7 +16,7 @@ use tracing_subscriber::registry::LookupSpan;
 
 /// The message and the fields of an event, not escaped yet.
 #[derive(Default)]
-pub(super) struct Fields {
+struct Fields {
     message: String,
     others: Vec<FieldValue>,
 }
@@ -37,23 +37,6 @@ pub(super) struct EscapedJson<F>(pub(super) F);
 // === impl Fields ===
 
 impl Fields {
-    /// The name of the event and all the rest, for the operator's page.
-    pub(super) fn into_event_and_text(self) -> (String, String) {
-        let (mut event, mut text) = (String::new(), message(&self.message));
-        for FieldValue { name, value, .. } in self.others {
-            if name == "event" {
-                event = value;
-            } else if name == "reason_string" {
-                // The admin API hides a quotation from viewers.
-                let _ = write!(text, "  {name}=“{}”", escape(&value));
-            } else {
-                // Writing into a String cannot fail.
-                let _ = write!(text, "  {name}={}", word(&value));
-            }
-        }
-        (event, text)
-    }
-
     fn add(&mut self, field: &Field, value: String, is_text: bool) {
         match field.name() {
             "message" => self.message = value,

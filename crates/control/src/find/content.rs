@@ -261,6 +261,7 @@ impl Control {
                         ids: at.originals.clone(),
                         route: filter.which.route.clone(),
                         binding: filter.which.binding.clone(),
+                        former_names: filter.which.former_names.clone(),
                         clock: filter.which.clock.clone(),
                         ..TrailQuery::default()
                     },

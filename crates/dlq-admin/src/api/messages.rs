@@ -92,6 +92,8 @@ pub(crate) async fn list(
         let originals = archive.originals.clone();
         previews = app.control.preview_steps(&filter, originals).await?;
     }
+    let earliest = page.messages.iter().map(|it| it.received).min();
+    let has_trail = page.trail_problem.is_none();
     let mut page = MessagePage::of(page, hints, &filter.which.clock);
     for (original, previews) in page.originals.iter_mut().zip(previews) {
         original.bindings = previews.into_iter().map(Into::into).collect();
@@ -101,6 +103,14 @@ pub(crate) async fn list(
             &app.others.lock().views,
             &filter,
         ));
+    }
+    if cursor.is_none() && has_trail {
+        match super::timeline::of_search(&app, &filter.which, earliest).await {
+            Ok(incidents) => page.incidents = incidents,
+            Err(_) => {
+                (page.gaps).push("the trail cannot say now which incidents there were".to_owned())
+            }
+        }
     }
     if attributed.is_none() {
         let gap = "the trail cannot say now who has redriven, deleted or given up a message";

@@ -7,7 +7,9 @@ use bridge_control::{
     MessageState,
 };
 use bridge_core::escape::escape;
-use bridge_core::{DeadLetterSelector, MessageId, Reason, Timestamp, TopicFilter, TopicSearch};
+use bridge_core::{
+    BindingKey, DeadLetterSelector, MessageId, Name, Reason, Timestamp, TopicFilter, TopicSearch,
+};
 use bridge_runtime::{PayloadDigest, TextSearch, TrailQuery};
 use serde_json::json;
 
@@ -113,14 +115,15 @@ impl MessageQuery {
             since: since.take_if(|_| of_dead_letters),
             until: until.take_if(|_| of_dead_letters),
         };
-        Ok(MessageFilter {
+        let (route, binding) = self.route_and_binding()?;
+        let mut filter = MessageFilter {
             which: TrailQuery {
                 topics: topics(self.topic.as_ref(), self.contains.as_ref())?,
                 ids: id.unwrap_or(Vec::from_iter(self.exact_id()?)),
                 key: read("key", self.key.as_ref(), filled)?,
                 digest: read("digest", self.digest.as_ref(), str::parse::<PayloadDigest>)?,
-                route: read("route", self.route.as_ref(), name)?,
-                binding: read("binding", self.binding.as_ref(), name)?,
+                route,
+                binding,
                 since,
                 until,
                 clock: control.clock_history(),
@@ -130,7 +133,23 @@ impl MessageQuery {
             given_up,
             entries: entries.unwrap_or_default(),
             content: ContentFilter::new(text.as_deref().map(TextSearch::new), condition),
-        })
+        };
+        filter.which.former_names = control.former_names(&filter.which);
+        Ok(filter)
+    }
+
+    /// Answers name a binding as `route/binding`, so `binding` may have this form too.
+    fn route_and_binding(&self) -> Result<(Option<Name>, Option<Name>), Problem> {
+        let route = read("route", self.route.as_ref(), name)?;
+        let binding = self.binding.as_ref();
+        let Some(both) = binding.filter(|it| it.contains('/')) else {
+            return Ok((route, read("binding", binding, name)?));
+        };
+        let key = crate::request::field("binding", both, str::parse::<BindingKey>)?;
+        if route.is_some_and(|route| route != key.route) {
+            return Err(invalid("binding", "it names another route than `route`"));
+        }
+        Ok((Some(key.route), Some(key.binding)))
     }
 
     fn exact_id(&self) -> Result<Option<MessageId>, Problem> {

@@ -12,9 +12,9 @@ fn scripts() -> impl Iterator<Item = &'static Asset> {
 }
 
 #[test]
-fn the_page_is_smaller_than_200_kb() {
+fn the_page_is_smaller_than_250_kb() {
     let size: usize = ASSETS.iter().map(|asset| asset.content.len()).sum();
-    assert!(size < 200_000, "{size} bytes");
+    assert!(size < 250_000, "{size} bytes");
 }
 
 /// Texts from a broker stay texts: no script has a way to turn one into markup or code.

@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
+use super::IncidentView;
+
 /// Selects messages, in every call. Each field narrows the selection. In a selection of dead letters, times
 /// say when they were given up. Calls below `/dead-letters` look at the payloads after the steps. Only a
 /// search also knows the topics at the destinations.
@@ -35,7 +37,7 @@ pub struct MessageQuery {
     pub digest: Option<String>,
     /// The name of the route.
     pub route: Option<String>,
-    /// The name of the binding.
+    /// The name of the binding, or `route/binding`.
     pub binding: Option<String>,
     /// Received at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`.
     pub since: Option<String>,
@@ -131,6 +133,10 @@ pub struct MessagePage {
     pub trail_begins: Option<String>,
     /// Why messages may be missing in this page.
     pub gaps: Vec<String>,
+    /// On the first page: the latest ten incidents that overlap the search, without those of the severity `info`. If the
+    /// search has no `since`, they begin with the earliest message of that page.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub incidents: Vec<IncidentView>,
     /// Why nothing may have been found, if the page is empty.
     pub hints: Vec<String>,
     /// With `text` or `where`: the matching messages of the archive, the newest first. The `items` of

@@ -18,7 +18,7 @@ const CALLS: &[(&str, &str, AccessRole)] = &[
     ("GET", "/bindings", Viewer),
     ("GET", "/replicas", Viewer),
     ("GET", "/history", Viewer),
-    ("GET", "/events", Viewer),
+    ("GET", "/incidents", Viewer),
     ("GET", "/messages", Viewer),
     ("GET", "/tap", Viewer),
     ("GET", "/dead-letters", Viewer),

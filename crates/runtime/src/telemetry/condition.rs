@@ -14,6 +14,8 @@ mod symptom;
 
 pub use self::condition_type::{ConditionType, Severity};
 pub use self::list::Condition;
-pub(crate) use self::list::{ConditionChange, ConditionKey, ConditionList, RECENT};
+pub(crate) use self::list::{
+    ConditionChange, ConditionKey, ConditionList, LoggedCondition, RECENT,
+};
 pub(crate) use self::symptom::BINDINGS;
 pub use self::symptom::Symptom;

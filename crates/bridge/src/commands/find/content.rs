@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{
-    MessagePage, MessageQuery, MessageView, OriginalView, StepResultView,
+    IncidentView, MessagePage, MessageQuery, MessageView, OriginalView, StepResultView,
 };
 use data_encoding::BASE64;
 use serde_json::json;
@@ -35,6 +35,7 @@ struct Results {
     searched: u64,
     gaps: Vec<String>,
     hints: Vec<String>,
+    incidents: Vec<IncidentView>,
 }
 
 pub(super) async fn find(
@@ -53,7 +54,7 @@ pub(super) async fn with_payloads(
     client: &AdminClient,
     args: &FindArgs,
     query: &MessageQuery,
-    (messages, gaps, more): (Vec<MessageView>, Vec<String>, bool),
+    (messages, gaps, incidents, more): (Vec<MessageView>, Vec<String>, Vec<IncidentView>, bool),
 ) -> anyhow::Result<ExitCode> {
     let originals = messages.iter().map(|it| {
         let earlier = it.original_id.as_ref().or(it.redriven_from.as_ref());
@@ -62,6 +63,7 @@ pub(super) async fn with_payloads(
     let originals = Vec::from_iter(originals.collect::<BTreeSet<_>>());
     let mut results = Results {
         gaps,
+        incidents,
         ..Results::default()
     };
     let mut by_id = MessageQuery {
@@ -157,11 +159,12 @@ fn report(
             searched,
             gaps,
             hints,
+            incidents,
             ..
         } = results;
         output::print_json(&json!({
             "originals": originals, "messages": messages, "searched": searched, "more": more,
-            "gaps": gaps, "hints": hints,
+            "gaps": gaps, "hints": hints, "incidents": incidents,
         }))?;
         return Ok(exit::status(found));
     }
@@ -195,6 +198,7 @@ fn report(
     for line in results.gaps.iter().chain(&results.hints) {
         text.sentence(line);
     }
+    super::add_incidents(&mut text, &results.incidents);
     output::print(text)?;
     Ok(exit::status(found))
 }
@@ -203,6 +207,7 @@ impl Results {
     fn add(&mut self, page: MessagePage) {
         self.originals.extend(page.originals);
         self.add_messages(page.items);
+        add_new(&mut self.incidents, page.incidents);
         add_new(&mut self.gaps, page.gaps);
         add_new(&mut self.hints, page.hints);
     }

@@ -123,8 +123,7 @@ async fn every_view_has_names_contrast_and_structure_and_fits_a_narrow_window(
     fixture.historian.stop().await;
     page.sees_condition("destination_down", "historian").await;
     page.click("button", "2 routes").await;
-    page.click("h2", "Recent events").await;
-    page.browser.sees("cannot connect to the broker").await;
+    page.browser.sees("until now: destination historian").await;
     checked(&page, "overview with a critical condition").await;
     page.go("#/tail").await;
     page.browser.sees("Listening").await;

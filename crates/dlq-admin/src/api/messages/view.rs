@@ -28,6 +28,7 @@ impl MessagePage {
                 .collect(),
             progress: (archive.percent).map(|percent| SearchProgressView { searched, percent }),
             hints,
+            incidents: Vec::new(),
             items: page.messages.into_iter().map(Into::into).collect(),
             next: page.next.map(|next| next.to_string()),
             trail_begins: page.trail_begins.map(|at| at.to_string()),

@@ -77,6 +77,10 @@ pub(crate) struct LaneActivity {
     pub(crate) last_received: Option<Timestamp>,
     /// How many messages were delivered, deferred or given up.
     pub(crate) verdicts: u64,
+    /// How many messages were delivered, were dropped by a policy, and became dead letters.
+    pub(crate) delivered: u64,
+    pub(crate) dropped: u64,
+    pub(crate) dead_lettered: u64,
     /// When the latest message was delivered, on the monotonic clock.
     pub(crate) last_delivered: Option<Duration>,
     /// How many messages the destination has acknowledged.
@@ -257,6 +261,7 @@ impl Reporter {
         time: &AgeTracker,
     ) {
         self.activity.verdicts += 1;
+        self.activity.delivered += 1;
         self.activity.last_delivered = Some(time.now().monotonic);
         self.activity.refusals = None;
         if let Some(offer) = entry.offer().filter(|_| outcome != MessageOutcome::Sent) {
@@ -292,6 +297,7 @@ impl Reporter {
             policy,
             DropPolicy::Step(_) | DropPolicy::Skipped | DropPolicy::Purged | DropPolicy::Replaced
         ) {
+            self.activity.dropped += 1;
             self.activity.last_drop = Some((policy, time.now().monotonic));
         }
         if entry.origin == EntryOrigin::Source
@@ -550,6 +556,7 @@ impl Reporter {
             _ => {}
         }
         self.activity.verdicts += 1;
+        self.activity.dead_lettered += 1;
         self.activity.last_dead_letter = Some(info.reason);
         if !matches!(info.reason, Reason::GivenUpByOperator | Reason::Expired) {
             self.refused(info.reason, info.reason_string.as_deref(), time);

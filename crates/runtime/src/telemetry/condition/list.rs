@@ -50,6 +50,16 @@ pub(crate) enum ConditionChange {
     Ended(Condition, Duration),
 }
 
+/// A condition whose beginning is in the log, and whose end is not.
+#[derive(Debug)]
+pub(crate) struct LoggedCondition {
+    pub(crate) condition: Condition,
+    /// When it was last there, or when its latest single event happened, on the monotonic clock.
+    pub(crate) last_seen: Duration,
+    /// The number of its single events.
+    pub(crate) events: Option<u64>,
+}
+
 /// The identity of a condition: its type, and its summary without the bindings.
 pub(crate) type ConditionKey = (ConditionType, String);
 
@@ -141,6 +151,20 @@ impl ConditionList {
         logged
             .map(|(key, entry)| (key.clone(), entry.condition.clone()))
             .collect()
+    }
+
+    /// The conditions that the log has named and not ended, also those that have just become absent.
+    pub(crate) fn open(&self) -> BTreeMap<ConditionKey, LoggedCondition> {
+        let logged = self.entries.iter().filter(|(_, it)| it.logged.is_some());
+        let describe = |(key, entry): (&ConditionKey, &ListEntry)| {
+            let logged = LoggedCondition {
+                condition: entry.condition.clone(),
+                last_seen: entry.events.map_or(entry.last_seen, |(_, at)| at),
+                events: entry.events.map(|(count, _)| count),
+            };
+            (key.clone(), logged)
+        };
+        logged.map(describe).collect()
     }
 
     /// What the log has not said yet about the latest [update](Self::update).

@@ -15,7 +15,8 @@ fn in_seconds(text: &str) -> String {
 
 fn panels() -> Vec<Value> {
     let text = include_str!("../../../../../../config/grafana/bridge.json");
-    let dashboard: Value = serde_json::from_str(&in_seconds(text).replace("$job", "bridge")).unwrap();
+    let dashboard: Value =
+        serde_json::from_str(&in_seconds(text).replace("$job", "bridge")).unwrap();
     dashboard["panels"].as_array().unwrap().clone()
 }
 

@@ -1,0 +1,323 @@
+//! What has happened to the bridge itself: its incidents, and its counts of each minute.
+//!
+//! Both are events of the chain, so they last as long as the trail (decision 92). The times without a running
+//! bridge have no event: they are the gaps between the runs.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, HashSet};
+use std::io;
+use std::time::Duration;
+
+use bridge_core::{ClockHistory, MessageId, Timestamp};
+use serde::{Deserialize, Serialize};
+
+use crate::chain_event::ChainEvent;
+use crate::events;
+use crate::gap::{GapCause, TrailGap};
+use crate::search::is_running;
+use crate::storage::{TrailCatalog, TrailSegment, TrailStorage};
+
+/// A shorter time without a running bridge is a restart, which is no reason for a warning.
+const RESTART: Duration = Duration::from_secs(60);
+
+/// A time that the clock has shown, with the period of the clock. So a later correction applies to it (I42).
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecordedTime(u64, u32);
+
+/// A condition of the bridge, or a time in which the bridge did not run.
+///
+/// The trail has several records of one condition, and the latest one counts. `T` is [`RecordedTime`] in the trail,
+/// and the corrected time in an answer.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Incident<T = Timestamp> {
+    /// The type of the condition, or `bridge_stopped`, `bridge_killed` or `replica_killed`.
+    pub kind: String,
+    /// `critical`, `warning` or `info`: the highest severity that it has had.
+    pub severity: String,
+    /// When it began.
+    pub since: T,
+    /// When it ended, or when the process that had it ended; `None` while it lasts.
+    pub until: Option<T>,
+    /// What was wrong, in one sentence.
+    pub summary: String,
+    /// Why. It has no quotation of a server, which could be a part of a payload.
+    pub cause: Option<String>,
+    /// The sessions that it was about.
+    pub sessions: Vec<String>,
+    /// The bindings that it has affected, as `route/binding`. Empty if it was about none, or about very many.
+    pub bindings: Vec<String>,
+    /// The replica that had it, in a trail that replicas share.
+    #[serde(skip)]
+    pub replica: Option<String>,
+}
+
+/// What all bindings of one process have done in a period. A message counts once for each of its bindings.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct MessageCounts {
+    /// Messages from the sources, before the steps.
+    pub received: u64,
+    /// Messages that a step has dropped.
+    pub filtered: u64,
+    /// Messages that a destination has accepted.
+    pub delivered: u64,
+    /// Messages that a policy has dropped.
+    pub dropped: u64,
+    /// Messages that became dead letters.
+    pub dead_lettered: u64,
+    /// The most messages that were in the queues at one time.
+    pub queued: u64,
+    /// The same for deferred messages.
+    pub deferred: u64,
+    /// The same for dead letters.
+    pub dead_letters: u64,
+}
+
+/// The result of [`Trail::incidents`](crate::Trail::incidents).
+#[derive(Debug, Clone, Default)]
+pub struct FoundIncidents {
+    /// The one that began last comes first.
+    pub incidents: Vec<Incident>,
+    /// Whether earlier ones were left out.
+    pub has_more: bool,
+    /// Whether damaged blocks were skipped.
+    pub is_damaged: bool,
+}
+
+// === impl RecordedTime ===
+
+impl RecordedTime {
+    /// A time that the clock has shown in this boot.
+    pub fn new(shown: Timestamp, clock: &ClockHistory) -> Self {
+        let period = clock.stamp(MessageId::new(shown, [0; 10])).clock_period();
+        Self(shown.as_millis(), period)
+    }
+
+    fn corrected(self, clock: &ClockHistory) -> Timestamp {
+        let id = MessageId::new(Timestamp::from_millis(self.0), [0; 10]);
+        clock.arrival_of(id.with_clock_period(self.1)).time
+    }
+}
+
+// === impl Incident ===
+
+impl Incident<RecordedTime> {
+    fn corrected(self, clock: &ClockHistory, replica: Option<String>) -> Incident {
+        Incident {
+            kind: self.kind,
+            severity: self.severity,
+            since: self.since.corrected(clock),
+            until: self.until.map(|until| until.corrected(clock)),
+            summary: self.summary,
+            cause: self.cause,
+            sessions: self.sessions,
+            bindings: self.bindings,
+            replica,
+        }
+    }
+}
+
+impl Incident {
+    /// Whether it has lasted until `since` or longer, and has begun before `until`.
+    pub fn overlaps(&self, since: Option<Timestamp>, until: Option<Timestamp>) -> bool {
+        self.until
+            .zip(since)
+            .is_none_or(|(end, since)| end >= since)
+            && until.is_none_or(|until| self.since < until)
+    }
+
+    /// The incident of a gap in which a process did not run.
+    fn of_gap(gap: &TrailGap, clock: &ClockHistory) -> Option<Self> {
+        // The clock may have been behind at the next start.
+        let corrected = |to| clock.possible_spans((to, to)).pop().map_or(to, |it| it.1);
+        let until = gap
+            .to
+            .map(|to| if to < gap.from { corrected(to) } else { to });
+        let is_restart = until.is_some_and(|until| until.since(gap.from) < RESTART);
+        let (kind, severity, summary, replica) = match &gap.cause {
+            GapCause::Stopped => (
+                "bridge_stopped",
+                if is_restart { "info" } else { "warning" },
+                "the bridge did not run, or had nothing to record",
+                None,
+            ),
+            GapCause::Killed => (
+                "bridge_killed",
+                "critical",
+                "the bridge was killed or lost its power",
+                None,
+            ),
+            GapCause::SilentReplica(replica) => (
+                "replica_killed",
+                "critical",
+                "a replica was killed, or could not write to the database",
+                Some(replica.clone()),
+            ),
+            _ => return None,
+        };
+        Some(Self {
+            kind: kind.to_owned(),
+            severity: severity.to_owned(),
+            since: gap.from,
+            until: until.map(|until| until.max(gap.from)),
+            summary: summary.to_owned(),
+            cause: None,
+            sessions: Vec::new(),
+            bindings: Vec::new(),
+            replica,
+        })
+    }
+}
+
+// === impl MessageCounts ===
+
+impl MessageCounts {
+    /// Adds the counts of other bindings or replicas in the same period.
+    pub fn add(&mut self, other: &Self) {
+        self.include(other, u64::saturating_add);
+    }
+
+    /// Adds the counts of a later period of the same bindings.
+    pub fn extend(&mut self, later: &Self) {
+        self.include(later, u64::max);
+    }
+
+    /// What has happened since the counts were `earlier`. A counter that is lower has begun again.
+    #[must_use]
+    pub fn since(mut self, mut earlier: Self) -> Self {
+        for (now, earlier) in self.counters().into_iter().zip(earlier.counters()) {
+            *now = now.checked_sub(*earlier).unwrap_or(*now);
+        }
+        self
+    }
+
+    fn include(&mut self, other: &Self, join_waiting: fn(u64, u64) -> u64) {
+        for (own, more) in self.counters().into_iter().zip({ *other }.counters()) {
+            *own = own.saturating_add(*more);
+        }
+        self.queued = join_waiting(self.queued, other.queued);
+        self.deferred = join_waiting(self.deferred, other.deferred);
+        self.dead_letters = join_waiting(self.dead_letters, other.dead_letters);
+    }
+
+    const fn counters(&mut self) -> [&mut u64; 5] {
+        [
+            &mut self.received,
+            &mut self.filtered,
+            &mut self.delivered,
+            &mut self.dropped,
+            &mut self.dead_lettered,
+        ]
+    }
+}
+
+/// The latest `most` incidents that are wanted. `gaps` are those of the whole trail.
+pub(crate) fn incidents(
+    storage: &dyn TrailStorage,
+    mut gaps: Vec<TrailGap>,
+    clock: &ClockHistory,
+    (is_wanted, most): (&dyn Fn(&Incident) -> bool, usize),
+) -> io::Result<FoundIncidents> {
+    let catalog = storage.catalog()?;
+    gaps.extend(times_without_replica(&catalog));
+    let downtimes = gaps.iter().filter_map(|gap| Incident::of_gap(gap, clock));
+    let mut downtimes: Vec<_> = downtimes.collect();
+    downtimes.sort_by_key(|it| it.since);
+    let mut found = FoundIncidents::default();
+    // The key sorts by the beginning. The latest record of each incident is read first.
+    let mut latest = BTreeMap::new();
+    // These have had a record that is not wanted, so their earlier records are not either.
+    let mut unwanted = HashSet::new();
+    for segment in catalog.segments.iter().rev() {
+        let (events, damaged) = events::of_segment(storage, segment, 0, |it| it.previous)?;
+        found.is_damaged |= damaged > 0;
+        for event in events.iter().rev() {
+            let Some(ChainEvent::Incident { id, incident }) = ChainEvent::from_bytes(&event.bytes)
+            else {
+                continue;
+            };
+            let mut incident = incident.corrected(clock, replica_of(segment));
+            let key = (incident.since, segment.chain.as_str(), id);
+            if latest.contains_key(&key) || unwanted.contains(&(key.1, id)) {
+                continue;
+            }
+            // A kill has left no record of the end.
+            let mut own = downtimes.iter().filter(|it| it.replica == incident.replica);
+            let kill = own.find(|it| it.since >= event.written);
+            incident.until = incident.until.or(kill.map(|it| it.since));
+            if is_wanted(&incident) {
+                latest.insert(key, incident);
+            } else {
+                unwanted.insert((key.1, id));
+            }
+            if latest.len() > most {
+                found.has_more = latest.pop_first().is_some();
+            }
+        }
+    }
+    downtimes.retain(is_wanted);
+    found.incidents = latest.into_values().chain(downtimes).collect();
+    found.incidents.sort_by_key(|it| Reverse(it.since));
+    found.has_more |= found.incidents.len() > most;
+    found.incidents.truncate(most);
+    Ok(found)
+}
+
+/// Calls `each` with the counts of every minute from `since` on, and with the replica that has made them.
+pub(crate) fn visit_minutes(
+    storage: &dyn TrailStorage,
+    since: Timestamp,
+    clock: &ClockHistory,
+    each: &mut dyn FnMut(Timestamp, Option<String>, MessageCounts),
+) -> io::Result<()> {
+    // A block may have been written while the clock was behind.
+    let first_stamp = if clock.has_corrections() {
+        0
+    } else {
+        since.as_millis()
+    };
+    let next = |event: &events::TrailEvent| match ChainEvent::from_bytes(&event.bytes) {
+        Some(ChainEvent::Minute { previous, .. }) => previous,
+        _ => event.previous,
+    };
+    for segment in storage.catalog()?.segments {
+        for event in events::of_segment(storage, &segment, first_stamp, next)?.0 {
+            if let Some(ChainEvent::Minute { at, counts, .. }) =
+                ChainEvent::from_bytes(&event.bytes)
+                && at.corrected(clock) >= since
+            {
+                each(at.corrected(clock), replica_of(&segment), counts);
+            }
+        }
+    }
+    Ok(())
+}
+
+fn replica_of(segment: &TrailSegment) -> Option<String> {
+    segment.writer.as_ref().map(|it| it.replica.clone())
+}
+
+/// The times in which no replica has written to a shared trail. There, each process has a chain of its own.
+fn times_without_replica(catalog: &TrailCatalog) -> Vec<TrailGap> {
+    let run_of = |chain: &Vec<&TrailSegment>| {
+        let writer = chain.last()?.writer.as_ref()?;
+        let end = (!is_running(writer)).then_some(writer.written);
+        Some((Timestamp::from_millis(chain.first()?.number), end))
+    };
+    let mut runs: Vec<_> = catalog.chains().iter().filter_map(run_of).collect();
+    runs.sort_unstable();
+    let stopped = |from, to| TrailGap {
+        from,
+        to,
+        cause: GapCause::Stopped,
+    };
+    let (mut gaps, mut covered_until) = (Vec::new(), None);
+    for (start, end) in runs {
+        let from = covered_until.filter(|from| *from < start);
+        gaps.extend(from.map(|from| stopped(from, Some(start))));
+        let Some(end) = end else { return gaps };
+        covered_until = covered_until.max(Some(end));
+    }
+    gaps.extend(covered_until.map(|from| stopped(from, None)));
+    gaps
+}
