@@ -278,6 +278,28 @@ paths:
               schema:
                 $ref: "#/components/schemas/Problem"
       x-scope: bridge
+  /api/v1/config:
+    get:
+      tags:
+      - state
+      summary: |-
+        Show the configuration that is in use, as its file has it. Variables such as `${NAME}` are not expanded, and defaults
+        are not added. Secret fields, headers, and URLs with a login or a query are `•••`.
+      operationId: configuration
+      responses:
+        "200":
+          description: The configuration
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ConfigurationView"
+        default:
+          description: An error
+          content:
+            application/problem+json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+      x-scope: process
   /api/v1/config/plan:
     post:
       tags:
@@ -411,7 +433,7 @@ paths:
           type: string
       - name: binding
         in: query
-        description: The name of the binding.
+        description: The name of the binding, or `route/binding`.
         required: false
         schema:
           type: string
@@ -600,7 +622,7 @@ paths:
           type: string
       - name: binding
         in: query
-        description: The name of the binding.
+        description: The name of the binding, or `route/binding`.
         required: false
         schema:
           type: string
@@ -732,7 +754,7 @@ paths:
           type: string
       - name: binding
         in: query
-        description: The name of the binding.
+        description: The name of the binding, or `route/binding`.
         required: false
         schema:
           type: string
@@ -955,7 +977,7 @@ paths:
           type: string
       - name: binding
         in: query
-        description: The name of the binding.
+        description: The name of the binding, or `route/binding`.
         required: false
         schema:
           type: string
@@ -1041,35 +1063,33 @@ paths:
               schema:
                 $ref: "#/components/schemas/Problem"
       x-scope: bridge
-  /api/v1/events:
-    get:
-      tags:
-      - state
-      summary: Show the latest events of the log, the newest first; 200 at most.
-      operationId: events
-      responses:
-        "200":
-          description: The events
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/List_EventView"
-        default:
-          description: An error
-          content:
-            application/problem+json:
-              schema:
-                $ref: "#/components/schemas/Problem"
-      x-scope: process
   /api/v1/history:
     get:
       tags:
       - state
-      summary: Show the rates, queues and dead letters of the last hours.
+      summary: |-
+        Count the messages of each minute of a period. The counts last as long as the trail. A period of more than a day
+        has one point for several minutes. The present minute has no point yet.
       operationId: history
+      parameters:
+      - name: since
+        in: query
+        description: >-
+          The beginning of the period, as a time (RFC 3339) or an age; six hours before
+          its end by default
+        required: false
+        schema:
+          type: string
+        example: 12h
+      - name: until
+        in: query
+        description: The end of the period; now by default
+        required: false
+        schema:
+          type: string
       responses:
         "200":
-          description: The last hours
+          description: The counts
           content:
             application/json:
               schema:
@@ -1080,7 +1100,54 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
-      x-scope: process
+      x-scope: bridge
+  /api/v1/incidents:
+    get:
+      tags:
+      - state
+      summary: |-
+        List the incidents that overlap a period: each condition with its beginning and its end, and the times in which
+        the bridge did not run. They last as long as the trail. The one that began last comes first.
+      operationId: incidents
+      parameters:
+      - name: since
+        in: query
+        description: >-
+          The beginning of the period, as a time (RFC 3339) or an age; that of the trail
+          by default
+        required: false
+        schema:
+          type: string
+        example: 12h
+      - name: until
+        in: query
+        description: The end of the period; now by default
+        required: false
+        schema:
+          type: string
+      - name: limit
+        in: query
+        description: The largest number of incidents; 100 by default
+        required: false
+        schema:
+          type: integer
+          format: int64
+          maximum: 1000
+          minimum: 1
+      responses:
+        "200":
+          description: The incidents
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/IncidentList"
+        default:
+          description: An error
+          content:
+            application/problem+json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   /api/v1/jobs:
     get:
       tags:
@@ -1272,7 +1339,7 @@ paths:
           type: string
       - name: binding
         in: query
-        description: The name of the binding.
+        description: The name of the binding, or `route/binding`.
         required: false
         schema:
           type: string
@@ -1486,6 +1553,26 @@ paths:
               schema:
                 $ref: "#/components/schemas/Problem"
       x-scope: bridge
+  /api/v1/openapi.json:
+    get:
+      tags:
+      - state
+      summary: Show this description of the API, in `OpenAPI` 3.1.
+      operationId: description
+      responses:
+        "200":
+          description: The description
+          content:
+            application/json:
+              schema:
+                type: object
+        default:
+          description: An error
+          content:
+            application/problem+json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   "/api/v1/queues/{route}/{binding}/reassign":
     post:
       tags:
@@ -1570,6 +1657,40 @@ paths:
             application/json:
               schema:
                 $ref: "#/components/schemas/List_RouteView"
+        default:
+          description: An error
+          content:
+            application/problem+json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+      x-scope: process
+  "/api/v1/routes/{route}/explain":
+    post:
+      tags:
+      - delivery
+      summary: |-
+        Show what each step of each binding makes of a message, like `mqtt-bridge explain`. Nothing is sent or stored. A
+        step with state takes the message for its first one, and its timers run as if no other message came.
+      operationId: explain
+      parameters:
+      - name: route
+        in: path
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/InjectRequest"
+        required: true
+      responses:
+        "200":
+          description: Each binding with its steps
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/List_ExplainedBinding"
         default:
           description: An error
           content:
@@ -1840,6 +1961,147 @@ paths:
               schema:
                 $ref: "#/components/schemas/Problem"
       x-scope: process
+  /api/v1/topics:
+    get:
+      tags:
+      - messages
+      summary: |-
+        Count the messages of a search for each topic at the source. The topic that has been silent for the longest time
+        comes first. The call reads the whole period, so it can take long without `since`.
+      operationId: topics
+      parameters:
+      - name: topic
+        in: query
+        description: A topic filter that matches the topic at the source or at the destination.
+        required: false
+        schema:
+          type: string
+        example: sensors/+/temperature
+      - name: contains
+        in: query
+        description: A text that the topic at the source or at the destination contains.
+        required: false
+        schema:
+          type: string
+      - name: text
+        in: query
+        description: |-
+          A text that the payload, a header or the topic contains, in capital or small letters.
+          This searches the archive, the queues and the dead letters.
+        required: false
+        schema:
+          type: string
+        example: "4711"
+      - name: where
+        in: query
+        description: |-
+          A jq expression that is `true` for the message, as in the step `filter`. It searches the same
+          places as `text`.
+        required: false
+        schema:
+          type: string
+        example: .order == 4711
+      - name: id
+        in: query
+        description: |-
+          The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+          or a resend have made from it.
+        required: false
+        schema:
+          type: string
+      - name: key
+        in: query
+        description: >-
+          The value that the `trail_key` of the route names. Its first 128 bytes are
+          compared.
+        required: false
+        schema:
+          type: string
+        example: ORDER-4711
+      - name: digest
+        in: query
+        description: >-
+          The BLAKE3 digest of the payload, as `b3sum` prints it. Its first 16 digits are
+          compared.
+        required: false
+        schema:
+          type: string
+          pattern: ^[0-9a-fA-F]{16,64}$
+      - name: route
+        in: query
+        description: The name of the route.
+        required: false
+        schema:
+          type: string
+      - name: binding
+        in: query
+        description: The name of the binding, or `route/binding`.
+        required: false
+        schema:
+          type: string
+      - name: since
+        in: query
+        description: "Received at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
+        required: false
+        schema:
+          type: string
+      - name: until
+        in: query
+        description: Received before this time, or longer ago than this age.
+        required: false
+        schema:
+          type: string
+      - name: state
+        in: query
+        description: "`in_progress`, `queued`, `deferred`, `dead_letter`, `delivered`, `merged` or `dropped`."
+        required: false
+        schema:
+          type: string
+      - name: reason
+        in: query
+        description: Only dead letters with this reason.
+        required: false
+        schema:
+          type: string
+        example: not_authorized
+      - name: entry
+        in: query
+        description: Only these dead letters or waiting messages, with commas between their ids.
+        required: false
+        schema:
+          type: string
+        example: telemetry~cloud~4711~9c1f03ab
+      - name: message_id
+        in: query
+        description: >-
+          Like `id`. Among dead letters, it leaves out those that were made from the
+          message.
+        required: false
+        schema:
+          type: string
+      - name: limit
+        in: query
+        description: The largest number of topics; 100 by default
+        required: false
+        schema:
+          type: integer
+          format: int64
+          maximum: 1000
+          minimum: 1
+      responses:
+        "200":
+          description: The topics
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/TopicList"
+        default:
+          description: An error
+          content:
+            application/problem+json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+      x-scope: bridge
 components:
   schemas:
     AccessRole:
@@ -2322,6 +2584,24 @@ components:
           type: string
           description: What kind of thing is wrong. Later versions may have more types.
           example: destination_down
+    ConfigurationView:
+      type: object
+      description: The configuration that is in use.
+      required:
+      - configuration
+      properties:
+        configuration:
+          type: object
+          description: The fields of the file. `spec/configuration.json` describes them.
+        configured:
+          type:
+          - string
+          - "null"
+          format: date-time
+          description: When the file was read.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
     ConnectionView:
       type: object
       description: One connection of a session.
@@ -2767,28 +3047,56 @@ components:
           format: int64
           description: Queued and deferred messages.
           minimum: 0
-    EventView:
+    ExplainedBinding:
       type: object
-      description: An event of the log.
+      description: What one binding makes of a message.
       required:
-      - at
-      - level
-      - event
-      - text
+      - binding
+      - steps
+      - count
       properties:
-        at:
+        binding:
           type: string
-          format: date-time
-        event:
+          description: The name of the binding.
+        count:
+          type: integer
+          description: How many messages are left after the steps.
+          minimum: 0
+        destination_topic:
+          type:
+          - string
+          - "null"
+          description: The topic of the first of them at the destination.
+        error:
+          type:
+          - string
+          - "null"
+          description: Why one of them would become a dead letter instead of being sent.
+        steps:
+          type: array
+          items:
+            $ref: "#/components/schemas/StepOutcomeView"
+          description: The steps that the message reaches, in their order.
+    ExpressionView:
+      type: object
+      description: One step as the configuration file has it.
+      required:
+      - step
+      - expression
+      properties:
+        binding:
+          type:
+          - string
+          - "null"
+          description: The binding that has it; absent for a step of the route.
+        expression:
           type: string
-          description: The name of the event, as in the log.
-          example: session_connection_lost
-        level:
+          description: >-
+            Its expression, or its settings as JSON. Variables are not expanded, and what
+            may be a secret is `•••`.
+        step:
           type: string
-          description: "`error`, `warn` or `info`."
-        text:
-          type: string
-          description: What has happened.
+          description: Its list, its position and its name, as in `route.1.filter`.
     GiveUpResponse:
       type: object
       description: A message that was given up.
@@ -2827,11 +3135,17 @@ components:
             failed; a resend keeps waiting.
     HistoryView:
       type: object
-      description: The last hours of the bridge.
+      description: The counts of a period.
       required:
       - step_seconds
       - points
+      - gaps
       properties:
+        gaps:
+          type: array
+          items:
+            type: string
+          description: The times in which the numbers are 0 because nothing was recorded, in words.
         only_replica:
           type: string
           description: The replica that has answered, if the answer covers no other.
@@ -2839,7 +3153,9 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/PointView"
-          description: The oldest first; six hours at most.
+          description: >-
+            The oldest first. There is none before the beginning of the trail, and none at
+            all without a trail.
         step_seconds:
           type: integer
           format: int64
@@ -2891,6 +3207,98 @@ components:
             `imported` or `already_imported`. Otherwise the line is not kept: `binding_not_found`,
             `dead_letters_full`, `store_failed`, `stopping`, `unanswered`, or `unreadable` if the export
             could not read the entry.
+    IncidentList:
+      type: object
+      description: The incidents of a period.
+      required:
+      - items
+      - more
+      - gaps
+      properties:
+        gaps:
+          type: array
+          items:
+            type: string
+          description: Why incidents may be missing.
+        items:
+          type: array
+          items:
+            $ref: "#/components/schemas/IncidentView"
+          description: The one that began last comes first.
+        more:
+          type: boolean
+          description: >-
+            Whether earlier ones are left out. Ask again with the `since` of the last one
+            as `until`.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
+    IncidentView:
+      type: object
+      description: A condition that the bridge has had, or a time in which it did not run.
+      required:
+      - type
+      - severity
+      - since
+      - summary
+      - text
+      - sessions
+      - bindings
+      properties:
+        bindings:
+          type: array
+          items:
+            type: string
+          description: >-
+            The bindings that it has affected, as `route/binding`; empty if there were more
+            than 100.
+        cause:
+          type:
+          - string
+          - "null"
+          description: >-
+            Why. Only the log has the words of a server, because they may repeat a part of
+            a payload.
+        remedy:
+          type:
+          - string
+          - "null"
+          description: What an operator can do about a condition of this type.
+        replica:
+          type:
+          - string
+          - "null"
+          description: The replica that had it, if the replicas share their trail.
+        sessions:
+          type: array
+          items:
+            type: string
+          description: The sessions that it was about.
+        severity:
+          type: string
+          description: "`critical`, `warning` or `info`: the highest severity that it has had."
+        since:
+          type: string
+          format: date-time
+          description: "When it began. For a kill: the time of the last record before it."
+        summary:
+          type: string
+          description: What was wrong, in one sentence.
+        text:
+          type: string
+          description: The times, the summary and the cause in one sentence.
+        type:
+          type: string
+          description: >-
+            The type of the condition, or `bridge_stopped`, `bridge_killed` or
+            `replica_killed`.
+          example: destination_down
+        until:
+          type:
+          - string
+          - "null"
+          format: date-time
+          description: When it ended, or when the process that had it ended; absent while it lasts.
     InjectRequest:
       type: object
       description: A test message for all bindings of a route, or for one of them.
@@ -3381,7 +3789,7 @@ components:
         only_replica:
           type: string
           description: The replica that has answered, if the answer covers no other.
-    List_EventView:
+    List_ExplainedBinding:
       type: object
       description: A complete list.
       required:
@@ -3391,26 +3799,34 @@ components:
           type: array
           items:
             type: object
-            description: An event of the log.
+            description: What one binding makes of a message.
             required:
-            - at
-            - level
-            - event
-            - text
+            - binding
+            - steps
+            - count
             properties:
-              at:
+              binding:
                 type: string
-                format: date-time
-              event:
-                type: string
-                description: The name of the event, as in the log.
-                example: session_connection_lost
-              level:
-                type: string
-                description: "`error`, `warn` or `info`."
-              text:
-                type: string
-                description: What has happened.
+                description: The name of the binding.
+              count:
+                type: integer
+                description: How many messages are left after the steps.
+                minimum: 0
+              destination_topic:
+                type:
+                - string
+                - "null"
+                description: The topic of the first of them at the destination.
+              error:
+                type:
+                - string
+                - "null"
+                description: Why one of them would become a dead letter instead of being sent.
+              steps:
+                type: array
+                items:
+                  $ref: "#/components/schemas/StepOutcomeView"
+                description: The steps that the message reaches, in their order.
           description: The entries.
         only_replica:
           type: string
@@ -3508,6 +3924,13 @@ components:
               session:
                 type: string
                 description: The session that it reads from.
+              steps:
+                type: array
+                items:
+                  $ref: "#/components/schemas/ExpressionView"
+                description: >-
+                  The steps of the route and of its bindings. A viewer gets none, because an
+                  expression may name contents.
               topics:
                 type: array
                 items:
@@ -3696,6 +4119,13 @@ components:
           items:
             type: string
           description: Why nothing may have been found, if the page is empty.
+        incidents:
+          type: array
+          items:
+            $ref: "#/components/schemas/IncidentView"
+          description: |-
+            On the first page: the latest ten incidents that overlap the search, without those of the severity `info`. If the
+            search has no `since`, they begin with the earliest message of that page.
         items:
           type: array
           items:
@@ -3742,7 +4172,7 @@ components:
           type:
           - string
           - "null"
-          description: The name of the binding.
+          description: The name of the binding, or `route/binding`.
         contains:
           type:
           - string
@@ -3848,10 +4278,14 @@ components:
           type: number
           format: double
           description: Messages that a policy has dropped.
+        incoming:
+          type: number
+          format: double
+          description: Messages from the source, before the steps.
         received:
           type: number
           format: double
-          description: Messages that the binding has received.
+          description: Messages that the binding has received, after the steps.
         replayed:
           type: number
           format: double
@@ -4168,11 +4602,16 @@ components:
           description: Its name.
     PointView:
       type: object
-      description: The sums over all bindings at one moment.
+      description: |-
+        The sums over all bindings from one point to the next. A message counts once for each of its bindings. All numbers
+        are 0 while the bridge does not run.
       required:
       - at
       - received
+      - filtered
       - delivered
+      - dropped
+      - dead_lettered
       - queued
       - deferred
       - dead_letters
@@ -4180,29 +4619,47 @@ components:
         at:
           type: string
           format: date-time
+          description: When the counting began.
+        dead_lettered:
+          type: integer
+          format: int64
+          description: Messages that became dead letters.
+          minimum: 0
         dead_letters:
           type: integer
           format: int64
-          description: Dead letters.
+          description: The most dead letters at one time.
           minimum: 0
         deferred:
           type: integer
           format: int64
-          description: Deferred messages.
+          description: The most deferred messages at one time.
           minimum: 0
         delivered:
-          type: number
-          format: double
-          description: Messages per second since the previous point.
+          type: integer
+          format: int64
+          description: Messages that a destination has accepted.
+          minimum: 0
+        dropped:
+          type: integer
+          format: int64
+          description: Messages that a policy has dropped.
+          minimum: 0
+        filtered:
+          type: integer
+          format: int64
+          description: Messages that a step has dropped.
+          minimum: 0
         queued:
           type: integer
           format: int64
-          description: Messages in the queues.
+          description: The most messages that were in the queues at one time.
           minimum: 0
         received:
-          type: number
-          format: double
-          description: Messages per second since the previous point.
+          type: integer
+          format: int64
+          description: Messages from the sources, before the steps.
+          minimum: 0
     Problem:
       type: object
       description: RFC 9457 problem details.
@@ -4286,10 +4743,8 @@ components:
           type: array
           items:
             type: array
-            items: false
-            prefixItems:
-            - type: string
-            - type: string
+            items:
+              type: string
           description: Names with values.
       additionalProperties: false
     PropertiesView:
@@ -4332,10 +4787,8 @@ components:
           type: array
           items:
             type: array
-            items: false
-            prefixItems:
-            - type: string
-            - type: string
+            items:
+              type: string
           description: Names with values, in their order.
     QueueFate:
       type: string
@@ -4790,6 +5243,13 @@ components:
         session:
           type: string
           description: The session that it reads from.
+        steps:
+          type: array
+          items:
+            $ref: "#/components/schemas/ExpressionView"
+          description: >-
+            The steps of the route and of its bindings. A viewer gets none, because an
+            expression may name contents.
         topics:
           type: array
           items:
@@ -4872,6 +5332,35 @@ components:
         transport:
           type: string
           description: "`MQTT`, `HTTP`, `Kafka`, `Redis Streams`, or the name of another transport."
+    StepOutcomeView:
+      type: object
+      description: What one step makes of a message.
+      required:
+      - step
+      - outcome
+      - count
+      - results
+      properties:
+        count:
+          type: integer
+          description: How many messages come out of it.
+          minimum: 0
+        error:
+          type:
+          - string
+          - "null"
+          description: "With `fails`: why. The message would become a dead letter."
+        outcome:
+          type: string
+          description: "`passes`, `changes`, `drops` or `fails`."
+        results:
+          type: array
+          items:
+            $ref: "#/components/schemas/StepResultView"
+          description: "With `changes`: these messages. Some are left out if the answer would have more than 1 MiB of them."
+        step:
+          type: string
+          description: Its list, its position and its name, as in `route.1.filter`.
     StepPreviewView:
       type: object
       description: |-
@@ -4955,10 +5444,20 @@ components:
           format: int64
           description: The messages that it has failed on; they became dead letters.
           minimum: 0
+        in:
+          type: integer
+          format: int64
+          description: The messages that have reached it.
+          minimum: 0
         merged:
           type: integer
           format: int64
           description: The messages that it has made a part of a result.
+          minimum: 0
+        out:
+          type: integer
+          format: int64
+          description: The messages that have come out of it.
           minimum: 0
         step:
           type: string
@@ -5053,6 +5552,66 @@ components:
           format: int64
           description: The number of dead letters.
           minimum: 0
+        topic:
+          type: string
+          description: The topic at the source.
+    TopicList:
+      type: object
+      description: The topics of a search.
+      required:
+      - items
+      - total
+      - gaps
+      properties:
+        gaps:
+          type: array
+          items:
+            type: string
+          description: Why messages may be missing.
+        items:
+          type: array
+          items:
+            $ref: "#/components/schemas/TopicView"
+          description: The topics that have been silent for the longest time, in this order.
+        only_replica:
+          type: string
+          description: The replica that has answered, if the answer covers no other.
+        total:
+          type: integer
+          format: int64
+          description: The number of all topics of the search.
+          minimum: 0
+        trail_begins:
+          type:
+          - string
+          - "null"
+          format: date-time
+          description: When the trail begins. A topic that has been silent since then is missing.
+    TopicView:
+      type: object
+      description: >-
+        The messages of one topic, without those that a redrive, a resend or the timer
+        of a step has made.
+      required:
+      - topic
+      - count
+      - last_received
+      - last_id
+      properties:
+        count:
+          type: integer
+          format: int64
+          description: |-
+            How many there are. A message counts once for each of its bindings, and once for each part of a split. A message
+            that leaves its queue during the call can count twice.
+          minimum: 0
+        last_id:
+          type: string
+          description: The id of the latest one.
+        last_received:
+          type: string
+          format: date-time
+          description: When the latest one was received.
         topic:
           type: string
           description: The topic at the source.

@@ -58,6 +58,7 @@ declare global {
 	type DeadLetterGroupView = Schemas['DeadLetterGroupView'];
 	type DeadLetterPage = Schemas['DeadLetterPage'];
 	type DeadLetterView = Schemas['DeadLetterView'];
+	type ExplainedBinding = Schemas['ExplainedBinding'];
 	type IncidentView = Schemas['IncidentView'];
 	type InjectResponse = Schemas['InjectResponse'];
 	type JobView = Schemas['JobView'];

@@ -8,6 +8,7 @@ mod cursor;
 mod location;
 mod peers;
 mod steps;
+mod topics;
 mod trail;
 
 use std::collections::{BTreeMap, HashSet};
@@ -27,7 +28,8 @@ pub use self::content::{ArchiveSearch, ContentFilter};
 pub use self::cursor::{FindCursor, InvalidCursor};
 use self::cursor::{LateRecords, SearchProgress, StorePosition, WaitingPosition};
 pub use self::location::{MessageLocation, MessageState, UnknownState};
-pub use self::steps::{StepPreview, first_steps};
+pub use self::steps::{FOR_EVER, SingleTrial, StepPreview};
+pub use self::topics::{SilentTopics, TopicActivity};
 use self::trail::TrailState;
 use crate::{Control, ControlError, ControlShared, EntryId, MAX_TOPIC_BYTES};
 
@@ -69,6 +71,8 @@ pub struct FoundMessage {
     pub original: Option<MessageId>,
     /// Whether a resend has made it.
     pub is_resent: bool,
+    /// Whether a step has emitted it, as the result of a window or as an alarm.
+    pub is_emitted: bool,
     /// The binding; `None` if no binding had the message.
     pub binding: Option<BindingKey>,
     /// The session that received the message.
@@ -472,6 +476,7 @@ impl ControlShared {
             cause: stored.cause.map(|cause| cause.id),
             original: stored.original_id().filter(|id| *id != stored.id),
             is_resent: stored.original.as_ref().is_some_and(|it| it.is_resent),
+            is_emitted: stored.emitted_by().is_some(),
             binding: Some(binding.clone()),
             session: stored.session.clone(),
             received: clock.arrival(stored.id, stored.arrived()).time,

@@ -44,8 +44,9 @@ pub use self::dead_letter::{DeadLetter, DeadLetterSummary};
 pub use self::export::{DeadLetterExport, Exported};
 pub use self::filter::{DeadLetterFilter, DeadLetterSearch};
 pub use self::find::{
-    ArchiveSearch, ContentFilter, FindCursor, FoundMessage, FoundPage, InvalidCursor,
-    MessageFilter, MessageLocation, MessageState, StepPreview, UnknownState, first_steps,
+    ArchiveSearch, ContentFilter, FOR_EVER, FindCursor, FoundMessage, FoundPage, InvalidCursor,
+    MessageFilter, MessageLocation, MessageState, SilentTopics, SingleTrial, StepPreview,
+    TopicActivity, UnknownState,
 };
 pub use self::groups::{DeadLetterGroup, DeadLetterGroups};
 use self::import::RecentImports;

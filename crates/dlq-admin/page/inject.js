@@ -2,7 +2,7 @@
 
 import { Problem, get, post } from './api.js';
 import { announce, field, h, pill, select, table } from './dom.js';
-import { visible, words } from './format.js';
+import { many, visible, words } from './format.js';
 
 /** @type {Record<string, string>} */
 const VERDICTS = { delivered: 'good', refused: 'bad', deferred: 'warn', dropped: 'bad', queued: 'busy' };
@@ -29,6 +29,7 @@ export function inject() {
 	);
 	const retain = h('input', { type: 'checkbox', name: 'retain', id: 'f-retain' });
 	const send = h('button', { class: 'main needs-admin', disabled: true }, 'Send');
+	const trial = h('button', { class: 'needs-admin', disabled: true }, 'Try the steps without sending');
 	const said = h('div', { class: 'result' });
 	/** @type {RouteView[]} */
 	let known = [];
@@ -50,21 +51,25 @@ export function inject() {
 		event.preventDefault();
 		if (send.disabled) return;
 		send.disabled = true;
-		said.replaceChildren(h('p', { class: 'notice' }, 'Sent. Waiting up to 10 s for the results …'));
+		const request = {
+			path: { route: route.value },
+			body: {
+				topic: topic.value,
+				payload: payload.value,
+				qos: Number(qos.value),
+				retain: retain.checked,
+				binding: to.value || undefined,
+			},
+			within: 60,
+		};
 		try {
-			const answer = await post('/api/v1/routes/{route}/inject', {
-				path: { route: route.value },
-				query: { wait: '10' },
-				body: {
-					topic: topic.value,
-					payload: payload.value,
-					qos: Number(qos.value),
-					retain: retain.checked,
-					binding: to.value || undefined,
-				},
-				within: 60,
-			});
-			said.replaceChildren(...outcome(route.value, answer));
+			if (event instanceof SubmitEvent && event.submitter === trial) {
+				said.replaceChildren(...explanation((await post('/api/v1/routes/{route}/explain', request)).items));
+			} else {
+				said.replaceChildren(h('p', { class: 'notice' }, 'Sent. Waiting up to 10 s for the results …'));
+				const answer = await post('/api/v1/routes/{route}/inject', { ...request, query: { wait: '10' } });
+				said.replaceChildren(...outcome(route.value, answer));
+			}
 		} catch (error) {
 			const problem = Problem.from(error);
 			said.replaceChildren(
@@ -99,7 +104,7 @@ export function inject() {
 				field('QoS', qos),
 				h('p', { class: 'check' }, retain, h('label', { for: 'f-retain' }, 'Retain')),
 			),
-			h('div', { class: 'buttons' }, send),
+			h('div', { class: 'buttons' }, send, trial),
 		),
 		said,
 	);
@@ -109,9 +114,37 @@ export function inject() {
 		known = (await get('/api/v1/routes')).items;
 		route.replaceChildren(...known.map((one) => h('option', { value: one.name }, one.name)));
 		targets();
-		send.disabled = known.length === 0;
+		send.disabled = trial.disabled = known.length === 0;
 	};
 	return { root, title: 'Test message', refresh };
+}
+
+/** @param {ExplainedBinding[]} bindings */
+function explanation(bindings) {
+	/** @type {(name: string, kind: string, outcome: string, text: string | null | undefined) => HTMLElement} */
+	const row = (name, kind, outcome, text) =>
+		h(
+			'tr',
+			{},
+			h('th', { scope: 'row' }, name),
+			h('td', {}, pill(kind, outcome)),
+			h('td', {}, text && h('code', {}, visible(text))),
+		);
+	const rows = bindings.flatMap(({ binding, steps, count, destination_topic: topic, error }) => [
+		...steps.map((it) => {
+			const results = it.results.map((result) => result.payload_text ?? `base64 ${result.payload}`).join(' ');
+			const kind = it.count > 0 ? 'calm' : 'bad';
+			return row(`${binding}: ${it.step}`, kind, it.outcome, it.error ?? results.slice(0, 2000));
+		}),
+		error
+			? row(binding, 'bad', 'would refuse it', error)
+			: row(binding, count > 0 ? 'good' : 'calm', `would send ${many(count, 'message')}`, topic),
+	]);
+	announce('The steps were tried.');
+	return [
+		h('p', { class: 'notice' }, 'Nothing was sent.'),
+		table('Results of the steps', [['Step'], ['Outcome'], ['Result']], h('tbody', {}, rows)),
+	];
 }
 
 /**

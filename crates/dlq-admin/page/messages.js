@@ -7,6 +7,7 @@ import { bytes, fromBase64, hex, local, localTimes, many, number, visible, visib
 import { nameOf } from './model.js';
 import { period, periodFields } from './period.js';
 import { askResend, resultOf } from './resend.js';
+import { topics } from './topics.js';
 
 const PAGE = 50;
 /** How many characters of a payload are shown. */
@@ -24,6 +25,10 @@ const KINDS = {
 	dead_letter: 'bad',
 	dropped: 'bad',
 };
+const VIEWS = [
+	['', 'each message'],
+	['topics', 'silent topics first'],
+];
 const COLUMNS = [['Topic'], ['Where it is'], ['Binding'], ['Received'], ['Actions', 'unseen']];
 
 /**
@@ -366,7 +371,19 @@ export function messages(hash) {
 		left = subjects(text);
 		if (wanted.payload) left.unshift({ ...left[0], where: 'true' });
 		Object.assign(narrowed, period(wanted, bridge.now));
-		await load();
+		await (wanted.show === 'topics' ? loadTopics() : load());
+	}
+
+	async function loadTopics() {
+		say(said, 'Counting …');
+		try {
+			const found = await topics({ ...searched(text), ...narrowed });
+			show({ items: [], hints: [], gaps: found.gaps });
+			say(said, found.text);
+			list.replaceChildren(found.element);
+		} catch (error) {
+			say(said, Problem.from(error).message);
+		}
 	}
 	return { root, title: 'Messages', refresh };
 }
@@ -461,6 +478,7 @@ function form(wanted) {
 		),
 		periodFields('Received', wanted),
 		field('State', select('state', states, wanted.state ?? '')),
+		field('Show', select('show', VIEWS, wanted.show ?? '')),
 		h('div', { class: 'go' }, h('button', { class: 'main' }, 'Search')),
 	);
 }

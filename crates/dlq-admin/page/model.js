@@ -66,7 +66,7 @@ export function sums(bindings) {
 	const routes = [...groups(bindings, (binding) => binding.route).values()];
 	return {
 		received: hasRates
-			? total(routes, (own) => Math.max(...own.map((binding) => binding.rates?.received ?? 0)))
+			? total(routes, (own) => Math.max(...own.map((binding) => binding.rates?.incoming ?? 0)))
 			: undefined,
 		delivered: hasRates ? total(bindings, (binding) => binding.rates?.delivered) : undefined,
 		queued: total(bindings, (binding) => binding.queue.entries),

@@ -339,7 +339,7 @@ function showBinding(row, binding, route, model) {
 	const condition = worse(binding.condition, route.sourceCondition);
 	showState(row, condition, condition?.type ?? binding.state, model);
 	showNumbers(row, sums([binding]));
-	say(find(row, '.steps'), (binding.steps ?? []).map(stepText).join('\n'));
+	say(find(row, '.steps'), (binding.steps ?? []).map((step) => stepText(step, binding, route)).join('\n'));
 	find(row, 'a').setAttribute('aria-label', `${many(binding.dead_letters.entries, 'dead letter')} of ${name}`);
 	const button = find(row, 'button');
 	button.dataset.verb = binding.paused ? 'resume' : 'pause';
@@ -348,14 +348,18 @@ function showBinding(row, binding, route, model) {
 }
 
 /**
- * What a step has done since the start.
- * @param {StepView} step
+ * What a step has done since the start, with its expression.
+ * @param {StepView} counts
+ * @param {Binding} binding
+ * @param {Route} route
  */
-function stepText({ step, dropped, merged, added, failed }) {
-	const counts = Object.entries({ dropped, merged, added, failed })
-		.filter(([, count]) => count > 0)
-		.map(([name, count]) => `${number(count)} ${name}`);
-	return [step, counts.join(', ')].filter(Boolean).join(': ');
+function stepText(counts, binding, route) {
+	const { step, merged, added, failed } = counts;
+	const others = Object.entries({ merged, added, failed }).filter(([, count]) => count > 0);
+	const numbers = [['in', counts.in ?? 0], ['dropped', counts.dropped], ...others, ['out', counts.out ?? 0]];
+	const written = route.steps?.find((it) => it.step === step && (it.binding ?? binding.binding) === binding.binding);
+	const text = numbers.map(([name, count]) => `${number(Number(count))} ${name}`).join(', ');
+	return `${step}${written && written.expression !== 'null' ? ` (${visible(written.expression)})` : ''}: ${text}`;
 }
 
 /**

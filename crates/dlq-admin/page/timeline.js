@@ -11,6 +11,8 @@ const KINDS = { critical: 'bad', warning: 'warn', info: 'calm' };
 const FIRST = 5;
 /** How often the incidents are loaded while no condition changes, and the shortest axis, in milliseconds. */
 const [PACE, SHORTEST] = [30_000, 600_000];
+/** How long after a condition its incident begins or ends at the latest, in milliseconds. */
+const SETTLING = 10_000;
 const WIDTH = 1000;
 
 export function timeline() {
@@ -34,7 +36,7 @@ export function timeline() {
 	);
 	/** @type {IncidentView[]} */
 	let items = [];
-	let [showsAll, asked, known] = [false, 0, ''];
+	let [showsAll, asked, changed, known] = [false, 0, 0, ''];
 
 	function display() {
 		all.hidden = items.length <= FIRST;
@@ -50,18 +52,15 @@ export function timeline() {
 	}
 
 	/**
-	 * `types` are those of the present conditions. A condition becomes an incident only after some seconds, so the
-	 * incidents are loaded until they agree.
+	 * `types` are those of the present conditions. When they change, the incidents follow within some seconds.
 	 * @param {BridgeView} bridge
 	 * @param {string} types
 	 */
 	async function refresh(bridge, types) {
-		if (types === known && Date.now() - asked < PACE) return;
+		if (types !== known) [known, changed] = [types, Date.now()];
+		if (asked - changed > SETTLING && Date.now() - asked < PACE) return;
 		const answer = await get('/api/v1/incidents', { query: { since: '3d', limit: 500 } });
 		[items, asked] = [answer.items, Date.now()];
-		const open = new Set(items.filter((it) => !it.until && it.remedy).map((it) => it.type));
-		if (String([...open].sort()) === types || answer.gaps.some((gap) => gap.startsWith('only the log'))) known = types;
-		else known = '?';
 		say(find(root, 'h2'), `The last 3 days${atReplica(answer)}`);
 		const notes = [items.length === 0 && 'No incident.', answer.more && 'Earlier incidents are left out.'];
 		say(note, localTimes([...notes, ...answer.gaps].filter(Boolean).join('\n')));

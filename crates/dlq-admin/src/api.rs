@@ -5,6 +5,7 @@ pub(crate) mod configuration;
 pub(crate) mod dead_letters;
 pub(crate) mod delete;
 pub(crate) mod delivery;
+pub(crate) mod explain;
 pub(crate) mod jobs;
 pub(crate) mod login;
 pub(crate) mod messages;
@@ -80,6 +81,18 @@ pub(crate) fn calls() -> CallTable {
             (Admin, Process),
             post(configuration::plan),
         )
+        .route("/api/v1/config", (Admin, Process), get(configuration::show))
+        .route(
+            "/api/v1/openapi.json",
+            (Viewer, Bridge),
+            get(crate::openapi::describe),
+        )
+        // The results of an expression can show the value of a variable.
+        .route(
+            "/api/v1/routes/{route}/explain",
+            (Admin, Process),
+            post(explain::explain),
+        )
         .route("/api/v1/sessions", (Viewer, Process), get(state::sessions))
         .route("/api/v1/routes", (Viewer, Process), get(state::routes))
         .route("/api/v1/bindings", (Viewer, Bridge), get(state::bindings))
@@ -143,6 +156,11 @@ pub(crate) fn calls() -> CallTable {
 pub(crate) fn offline() -> CallTable {
     CallTable::default()
         .route("/api/v1/messages", (Viewer, Bridge), get(messages::list))
+        .route(
+            "/api/v1/topics",
+            (Viewer, Bridge),
+            get(messages::topics::list),
+        )
         .route(
             "/api/v1/messages/delete",
             (Admin, Bridge),

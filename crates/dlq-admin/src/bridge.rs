@@ -56,6 +56,10 @@ pub trait ManagedBridge: Send + Sync + 'static {
     }
     /// Lets this replica begin to leave its group. [`RuntimeStatus::leave`] has the progress.
     fn leave(&self) {}
+    /// The configuration that is in use, as JSON. Its variables are not expanded, and its secrets are masked.
+    fn redacted_configuration(&self) -> Option<Arc<str>> {
+        None
+    }
     /// When the configuration that is in use was read. `None` without a file.
     fn configured(&self) -> Option<Timestamp> {
         None

@@ -26,12 +26,14 @@ use crate::types::{
     ImportResponse, InjectRequest, InjectResponse, JobList, JobView, LeaveView, List,
     MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery, PauseResponse, ReassignRequest,
     ReassignResponse, ReconnectResponse, RedriveRequest, RedriveResponse, ReloadPlan,
-    ReloadResponse, ReplicaView, ResendRequest, ResyncResponse, RouteView, SessionView,
+    ReloadResponse, ReplicaView, ResendRequest, ResyncResponse, RouteView, SessionView, TopicList,
     TryResponse,
 };
 
 /// The time that the store may need to write the changes of one call.
 const BATCH_TIME: Duration = Duration::from_secs(60);
+/// The time that the bridge may need to read its whole trail.
+const WHOLE_TRAIL_TIME: Duration = Duration::from_secs(600);
 /// The time that the store may need to write one message.
 const WRITE_TIME: Duration = Duration::from_secs(15);
 
@@ -231,6 +233,12 @@ pub fn messages(query: &MessageQuery, limit: usize, cursor: Option<&str>) -> Cal
     Call::get("messages")
         .query(&json!(query))
         .page(limit, cursor)
+}
+
+/// The `limit` topics of a search that have been silent for the longest time.
+pub fn topics(query: &MessageQuery, limit: usize) -> Call<TopicList> {
+    let call = Call::get("topics").query(&json!(query)).page(limit, None);
+    call.taking(WHOLE_TRAIL_TIME)
 }
 
 /// Like [`messages`], with what the present steps make of each original.

@@ -8,9 +8,11 @@ use utoipa::{Modify, OpenApi};
 use crate::api::dead_letters::{self, change, export, import};
 use crate::api::scope::{self, Scope};
 use crate::api::{
-    actions, configuration, delivery, jobs, login, messages, queues, replicas, resend, state, tap,
-    timeline,
+    actions, configuration, delivery, explain, jobs, login, messages, queues, replicas, resend,
+    state, tap, timeline,
 };
+use crate::problem::{Problem, ProblemDetails};
+use crate::request::{Json, Query};
 
 #[derive(OpenApi)]
 #[openapi(
@@ -32,6 +34,8 @@ use crate::api::{
         login::close,
         state::bridge,
         state::conditions,
+        describe,
+        configuration::show,
         configuration::reload,
         configuration::plan,
         state::sessions,
@@ -42,6 +46,7 @@ use crate::api::{
         timeline::history,
         timeline::incidents,
         messages::list,
+        messages::topics::list,
         messages::show,
         messages::try_now,
         messages::give_up,
@@ -60,6 +65,7 @@ use crate::api::{
         jobs::show,
         jobs::cancel,
         delivery::inject,
+        explain::explain,
         delivery::pause,
         delivery::resume,
         delivery::reconnect,
@@ -159,6 +165,20 @@ impl Modify for Scopes {
 /// The description of the API in `OpenAPI` 3.1. `cargo xtask spec` writes it to `spec/openapi.yaml`.
 pub fn openapi() -> utoipa::openapi::OpenApi {
     Api::openapi()
+}
+
+/// Show this description of the API, in `OpenAPI` 3.1.
+#[utoipa::path(
+    get, path = "/api/v1/openapi.json", tag = "state", operation_id = "description",
+    responses(
+        (status = 200, description = "The description", body = Object),
+        (status = "default", description = "An error", body = ProblemDetails,
+         content_type = "application/problem+json"),
+    ),
+)]
+pub(crate) async fn describe(query: Query) -> Result<Json<utoipa::openapi::OpenApi>, Problem> {
+    query.end()?;
+    Ok(Json(openapi()))
 }
 
 #[cfg(test)]

@@ -43,7 +43,7 @@ macro_rules! script {
     };
 }
 
-const ASSETS: [Asset; 27] = [
+const ASSETS: [Asset; 28] = [
     asset!("/", "index.html", "text/html; charset=utf-8"),
     asset!("/page/style.css", "style.css", "text/css; charset=utf-8"),
     asset!("/page/icon.svg", "icon.svg", "image/svg+xml"),
@@ -69,6 +69,7 @@ const ASSETS: [Asset; 27] = [
     script!("sessions.js"),
     script!("tail.js"),
     script!("timeline.js"),
+    script!("topics.js"),
     script!("totals.js"),
     script!("unbound.js"),
 ];

@@ -22,11 +22,16 @@ pub(crate) struct BindingCounts {
     pub(crate) dead_lettered: u64,
     /// Messages that a policy dropped.
     pub(crate) dropped: u64,
+    /// Messages that steps have dropped or merged, and messages that they have added.
+    removed_by_steps: u64,
+    added_by_steps: u64,
 }
 
 /// The same counters as rates.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub(crate) struct PerSecond {
+    /// Before the steps.
+    pub(crate) incoming: f64,
     pub(crate) received: f64,
     pub(crate) delivered: f64,
     pub(crate) replayed: f64,
@@ -68,6 +73,9 @@ impl RateWindow {
             (difference as f64 / seconds * 10.0).round() / 10.0
         };
         Some(PerSecond {
+            incoming: slope(|it| {
+                (it.received + it.removed_by_steps).saturating_sub(it.added_by_steps)
+            }),
             received: slope(|counts| counts.received),
             delivered: slope(|counts| counts.delivered),
             replayed: slope(|counts| counts.replayed),
@@ -91,6 +99,10 @@ fn counts(metrics: &[MetricFamily]) -> Sample {
             "bridge_queue_replayed_total" => |counts| &mut counts.replayed,
             "bridge_queue_dead_lettered_total" => |counts| &mut counts.dead_lettered,
             "bridge_dropped_total" => |counts| &mut counts.dropped,
+            "bridge_step_dropped_total" | "bridge_step_merged_total" => {
+                |counts| &mut counts.removed_by_steps
+            }
+            "bridge_step_added_total" => |counts| &mut counts.added_by_steps,
             _ => continue,
         };
         for metric in family.get_metric() {

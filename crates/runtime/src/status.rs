@@ -29,7 +29,7 @@ use crate::reconcile::restore;
 use crate::route::covered_outage::covered_outage;
 use crate::status::diagnosis::{BindingFacts, SourceFacts};
 use crate::status::throughput::Throughput;
-use crate::status::timeline::{Timeline, TimelineRecord};
+use crate::status::timeline::{TimelineEntry, TimelineRecorder};
 use crate::status::trend::{BindingTrend, StallWatch};
 use crate::telemetry::ages::ClockReading;
 use crate::telemetry::condition::{Condition, ConditionChange, ConditionList, Severity, Symptom};
@@ -141,6 +141,8 @@ pub struct BindingStatus {
     pub paused: bool,
     /// When the latest message came from the source, since the start.
     pub last_received: Option<Timestamp>,
+    /// How many messages have come out of the steps since the start. Those on which a step has failed count too.
+    pub received: u64,
     /// What each step has done since the start, in the order of the steps.
     pub steps: Vec<StepCounts>,
 }
@@ -149,7 +151,7 @@ pub struct BindingStatus {
 #[derive(Debug, Default)]
 struct StatusMemory {
     conditions: ConditionList,
-    timeline: Timeline,
+    timeline: TimelineRecorder,
     trends: BTreeMap<BindingKey, BindingTrend>,
     /// For how long each destination has given no verdict.
     answers: BTreeMap<Name, StallWatch>,
@@ -416,6 +418,8 @@ impl StatusReader {
                 held_dead_letters: lane.held_dead_letters,
                 paused: lane.paused.is_some(),
                 last_received: lane.activity.last_received,
+                received: (topology.bindings.get(&key))
+                    .map_or(0, |it| it.config().metrics.received.get()),
                 steps: lane.steps.clone(),
             });
         }
@@ -469,8 +473,8 @@ impl StatusReader {
         records.extend(is_last.then(|| timeline.end_minute()).flatten());
         for record in records {
             match record {
-                TimelineRecord::Incident(id, incident) => self.trail.record_incident(id, incident),
-                TimelineRecord::Minute(at, counts) => self.trail.record_minute(at, counts),
+                TimelineEntry::Incident(id, incident) => self.trail.record_incident(id, incident),
+                TimelineEntry::Minute(at, counts) => self.trail.record_minute(at, counts),
             }
         }
     }
@@ -587,8 +591,8 @@ fn sessions(topology: &Topology, standby: &BTreeSet<Name>) -> RuntimeStatus {
 /// What a binding has done since its start, and what waits there now.
 fn counts_of(lane: &LaneStatus, usage: &StoreUsage) -> MessageCounts {
     MessageCounts {
-        received: lane.activity.received,
-        filtered: lane.steps.iter().map(|step| step.dropped).sum(),
+        received: lane.activity.incoming,
+        filtered: lane.activity.filtered,
         delivered: lane.activity.delivered,
         dropped: lane.activity.dropped,
         dead_lettered: lane.activity.dead_lettered,

@@ -378,6 +378,10 @@ impl ManagedBridge for Observer {
         Some(self.config().admin.as_ref()?.tokens.clone())
     }
 
+    fn redacted_configuration(&self) -> Option<Arc<str>> {
+        Some(self.config().redacted.clone())
+    }
+
     fn configured(&self) -> Option<Timestamp> {
         self.file.as_ref().map(ConfigFile::applied_at)
     }

@@ -16,7 +16,6 @@ pub(crate) struct TrailEvent {
     at: u64,
     /// The position of an earlier event, or 0. Only minutes lie between the two.
     pub(crate) previous: u64,
-    pub(crate) written: Timestamp,
     pub(crate) bytes: Vec<u8>,
 }
 
@@ -74,7 +73,6 @@ fn read_segment(
             segment: segment.number,
             at,
             previous,
-            written: block.written,
             bytes: bytes.to_vec(),
         }),
         _ => None,

@@ -262,6 +262,21 @@ impl Trail {
         }
     }
 
+    /// Passes each record that matches `query` to `each`, the oldest segment first, until `each` returns `false`.
+    /// Returns the number of damaged blocks and deleted segments. This call blocks the thread.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the storage cannot be read.
+    pub fn visit(
+        &self,
+        query: &TrailQuery,
+        each: impl FnMut(TrailRecord) -> bool,
+    ) -> io::Result<u64> {
+        let storage = self.storage.as_deref();
+        storage.map_or(Ok(0), |it| search::visit_matching(it, query, each))
+    }
+
     /// What is missing in this period: the result of a search, without records. This call blocks the
     /// thread.
     ///

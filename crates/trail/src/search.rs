@@ -440,15 +440,25 @@ pub(crate) fn earliest(storage: &dyn TrailStorage, catalog: &TrailCatalog) -> Op
 /// # Errors
 ///
 /// Fails if the storage cannot be read. A segment that the retention deletes meanwhile is skipped.
-pub fn visit(
+pub fn visit(storage: &dyn TrailStorage, each: impl FnMut(TrailRecord) -> bool) -> io::Result<u64> {
+    visit_matching(storage, &TrailQuery::default(), each)
+}
+
+/// Like [`visit`], for the records that match `query`. Its positions are ignored.
+pub(crate) fn visit_matching(
     storage: &dyn TrailStorage,
+    query: &TrailQuery,
     mut each: impl FnMut(TrailRecord) -> bool,
 ) -> io::Result<u64> {
+    let has_period = query.since.or(query.until).is_some();
     let mut damaged = 0;
     for segment in storage.catalog()?.segments {
         let listed = segment.summary.map_or(0, |summary| summary.length);
         damaged += u64::from(segment.is_missing || segment.length < listed);
-        match visit_segment(storage, &segment, &mut damaged, &mut each) {
+        if has_period && segment.summary.is_some_and(|it| excludes(query, &it)) {
+            continue;
+        }
+        match visit_segment(storage, &segment, query, &mut damaged, &mut each) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             Ok(true) => {}
             ended => return ended.map(|_| damaged),
@@ -461,6 +471,7 @@ pub fn visit(
 fn visit_segment(
     storage: &dyn TrailStorage,
     segment: &TrailSegment,
+    query: &TrailQuery,
     damaged: &mut u64,
     each: &mut impl FnMut(TrailRecord) -> bool,
 ) -> io::Result<bool> {
@@ -485,6 +496,9 @@ fn visit_segment(
                 return Ok(Vec::new());
             };
             block.add_paths(&mut paths, |_| true)?;
+            if !query.may_be_in(&block)? {
+                return Ok(Vec::new());
+            }
             // Records whose path was in a damaged block are omitted.
             let records = block.records(&paths)?;
             *damaged += u64::from(records.len() < block.summary.records);
@@ -494,6 +508,7 @@ fn visit_segment(
         if !records
             .into_iter()
             .flatten()
+            .filter(|(_, it)| query.matches_path(&it.message_path) && query.matches(it))
             .all(|(_, record)| each(record))
         {
             return Ok(false);

@@ -14,6 +14,7 @@ use super::*;
 mod actions;
 mod gaps;
 mod keys;
+mod timeline;
 
 const START: u64 = 1_764_486_000_000;
 const LIMITS: TrailRetention = TrailRetention {

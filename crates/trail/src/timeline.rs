@@ -127,12 +127,8 @@ impl Incident {
     }
 
     /// The incident of a gap in which a process did not run.
-    fn of_gap(gap: &TrailGap, clock: &ClockHistory) -> Option<Self> {
-        // The clock may have been behind at the next start.
-        let corrected = |to| clock.possible_spans((to, to)).pop().map_or(to, |it| it.1);
-        let until = gap
-            .to
-            .map(|to| if to < gap.from { corrected(to) } else { to });
+    fn of_gap(gap: &TrailGap) -> Option<Self> {
+        let until = gap.to;
         let is_restart = until.is_some_and(|until| until.since(gap.from) < RESTART);
         let (kind, severity, summary, replica) = match &gap.cause {
             GapCause::Stopped => (
@@ -220,17 +216,16 @@ pub(crate) fn incidents(
 ) -> io::Result<FoundIncidents> {
     let catalog = storage.catalog()?;
     gaps.extend(times_without_replica(&catalog));
-    let downtimes = gaps.iter().filter_map(|gap| Incident::of_gap(gap, clock));
-    let mut downtimes: Vec<_> = downtimes.collect();
-    downtimes.sort_by_key(|it| it.since);
+    let mut downtimes: Vec<_> = gaps.iter().filter_map(Incident::of_gap).collect();
     let mut found = FoundIncidents::default();
     // The key sorts by the beginning. The latest record of each incident is read first.
     let mut latest = BTreeMap::new();
-    // These have had a record that is not wanted, so their earlier records are not either.
+    // The incidents whose latest record is not wanted. Their earlier records must not stand in for it.
     let mut unwanted = HashSet::new();
     for segment in catalog.segments.iter().rev() {
         let (events, damaged) = events::of_segment(storage, segment, 0, |it| it.previous)?;
         found.is_damaged |= damaged > 0;
+        let run_ended = end_of_run(segment, &catalog, &gaps);
         for event in events.iter().rev() {
             let Some(ChainEvent::Incident { id, incident }) = ChainEvent::from_bytes(&event.bytes)
             else {
@@ -242,9 +237,9 @@ pub(crate) fn incidents(
                 continue;
             }
             // A kill has left no record of the end.
-            let mut own = downtimes.iter().filter(|it| it.replica == incident.replica);
-            let kill = own.find(|it| it.since >= event.written);
-            incident.until = incident.until.or(kill.map(|it| it.since));
+            incident.until = incident
+                .until
+                .or(run_ended.map(|it| it.max(incident.since)));
             if is_wanted(&incident) {
                 latest.insert(key, incident);
             } else {
@@ -291,6 +286,29 @@ pub(crate) fn visit_minutes(
         }
     }
     Ok(())
+}
+
+/// When the process that has written `segment` ended; `None` while it runs. This compares no times of a clock, which
+/// may have been set back (I42).
+fn end_of_run(
+    segment: &TrailSegment,
+    catalog: &TrailCatalog,
+    gaps: &[TrailGap],
+) -> Option<Timestamp> {
+    let last = catalog
+        .segments
+        .iter()
+        .rfind(|it| it.chain == segment.chain)?;
+    if let Some(writer) = &last.writer {
+        return (!is_running(writer)).then_some(writer.written);
+    }
+    // A gap ends with the number of the next segment, and these numbers always grow.
+    let next_number = |gap: &&TrailGap| gap.to.map_or(u64::MAX, Timestamp::as_millis);
+    let ends = gaps
+        .iter()
+        .filter(|it| matches!(it.cause, GapCause::Killed | GapCause::Stopped));
+    let later = ends.filter(|gap| next_number(gap) > segment.number);
+    later.min_by_key(next_number).map(|gap| gap.from)
 }
 
 fn replica_of(segment: &TrailSegment) -> Option<String> {

@@ -157,7 +157,7 @@ impl CurrentSegment {
         storage.append(self.number, bytes, summary)?;
         match block {
             PendingBlock::Close { ends_run, .. } => {
-                storage.finish(self.number, summary, *ends_run)?
+                storage.finish(self.number, summary, *ends_run)?;
             }
             PendingBlock::Event(_) => self.last_other_event = summary.last_event,
             PendingBlock::Minute(..) => self.last_minute = summary.last_event,

@@ -9,6 +9,7 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use bridge_config::ColorMode;
+use bridge_control::SingleTrial;
 use bridge_core::quantity::{show_duration, show_size};
 use bridge_core::{
     Clock as _, Message, Name, SystemClock, Template, TemplateContext, TemplateValue, Timestamp,
@@ -24,7 +25,7 @@ use bridge_transport_kit::SessionInfo;
 use clap::Args;
 use serde_json::{Value, json};
 
-use self::steps::{ExplainedStep, SingleTrial};
+use self::steps::ExplainedStep;
 use crate::args::ConfigArgs;
 use crate::args::time::TimeArg;
 use crate::{exit, output};

@@ -1,6 +1,7 @@
 //! `mqtt-bridge find`: shows where messages are, and what became of them.
 
 mod content;
+mod topics;
 
 use std::process::ExitCode;
 
@@ -29,7 +30,10 @@ pub(crate) struct FindArgs {
     /// Show what was received and what was sent, as --text and --where do. This needs the archive
     #[arg(long)]
     payload: bool,
-    /// Show at most this many messages
+    /// Show each topic with its number of messages and its latest one, the longest silent topic first
+    #[arg(long, conflicts_with_all = ["payload", "text", "condition"])]
+    by_topic: bool,
+    /// Show at most this many messages or topics
     #[arg(long, value_name = "COUNT", default_value_t = 50)]
     limit: usize,
     /// Answer in JSON
@@ -44,7 +48,9 @@ pub(crate) struct FindArgs {
 pub(super) fn run(args: &FindArgs) -> anyhow::Result<ExitCode> {
     let query = args.selection.query()?;
     let search = async |client: &AdminClient| {
-        if query.reads_content() {
+        if args.by_topic {
+            topics::find(client, args, &query).await
+        } else if query.reads_content() {
             content::find(client, args, &query).await
         } else {
             find(client, args, &query).await

@@ -4,7 +4,7 @@
 //! An event is one line. In text, an `=` outside of quotes always follows the name of a field, and
 //! a quote inside of quotes is `\"`. So a value can forge neither a line nor a field.
 
-use std::fmt::{self, Write as _};
+use std::fmt;
 
 use bridge_core::escape::{escape, escape_json, escape_where, is_unsafe};
 use tracing::field::{Field, Visit};

@@ -3,6 +3,7 @@
 mod api;
 mod audit;
 mod commands;
+mod configuration;
 mod find;
 #[cfg(feature = "redis")]
 mod reconnect;

@@ -7,3 +7,4 @@ mod events;
 mod health_check;
 mod log;
 mod monitor;
+mod timeline;

@@ -8,6 +8,7 @@ mod escaping;
 mod fixture;
 mod keyboard;
 mod many_routes;
+mod night;
 mod operations;
 mod redrive;
 mod replicas;

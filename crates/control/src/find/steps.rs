@@ -5,14 +5,19 @@
 
 use std::time::{Duration, Instant};
 
-use bridge_core::{BindingKey, Bytes, ClockHistory, Durability, Message, StepId, StoredMessage};
-use bridge_runtime::{BindingSpec, RouteSpec, StepFailure, StepTrial};
+use bridge_core::{
+    BindingKey, Bytes, ClockHistory, Durability, Message, MessageId, StepId, StoredMessage,
+    Timestamp,
+};
+use bridge_runtime::{BindingSpec, RouteSpec, StepFailure, StepResult, StepTrial};
 use bridge_trail::ArchivedMessage;
 use tokio::task::spawn_blocking;
 
 use super::MessageFilter;
 use crate::{Control, ControlError};
 
+/// Longer than any timer of a step.
+pub const FOR_EVER: Duration = Duration::from_secs(10 * 366 * 24 * 60 * 60);
 /// How long one call runs steps, and how many bytes of results it keeps (I34).
 const TIME_BUDGET: Duration = Duration::from_secs(2);
 const MAX_RESULT_BYTES: usize = 2 << 20;
@@ -33,6 +38,15 @@ pub struct StepPreview {
     /// Whether the same steps would have given these results when the original arrived. This is not so if
     /// a step depends on earlier messages, or if the call had no time or room left for the results.
     pub is_exact: bool,
+}
+
+/// What the first steps of a binding make of one message, if no other one comes.
+#[derive(Debug)]
+pub struct SingleTrial {
+    /// The steps after the message.
+    pub trial: StepTrial,
+    /// Their results, also those of their timers.
+    pub results: Vec<StepResult>,
 }
 
 impl Control {
@@ -80,6 +94,31 @@ impl Control {
         previews
             .await
             .map_err(|failure| ControlError::Failed(failure.to_string()))
+    }
+}
+
+impl SingleTrial {
+    /// Runs the first `count` steps on a message that arrives at the given time.
+    pub fn of(
+        route: &RouteSpec,
+        binding: &BindingSpec,
+        count: usize,
+        (message, now): &(Message, Timestamp),
+    ) -> Self {
+        let stored = StoredMessage::new(
+            MessageId::new(*now, [0; 10]),
+            route.source.clone(),
+            *now,
+            message.clone(),
+        );
+        let mut trial = first_steps(route, binding, count);
+        let results = [
+            trial.advance_to(*now),
+            trial.receive(stored),
+            trial.advance_to(now.after(FOR_EVER)),
+        ]
+        .concat();
+        Self { trial, results }
     }
 }
 
@@ -133,7 +172,7 @@ impl StepPreview {
 }
 
 /// The first `count` steps of a binding, with an empty state. Those of the route come first.
-pub fn first_steps(route: &RouteSpec, binding: &BindingSpec, count: usize) -> StepTrial {
+fn first_steps(route: &RouteSpec, binding: &BindingSpec, count: usize) -> StepTrial {
     let (mut route, mut binding) = (route.clone(), binding.clone());
     binding
         .steps

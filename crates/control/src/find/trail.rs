@@ -61,14 +61,7 @@ impl ControlShared {
         }
         // Later pages are about earlier records. A slow storage must not hold up the search.
         if from.left == SearchProgress::Start {
-            let (own, others) = tokio::join!(
-                timeout(FLUSH_TIMEOUT, self.runtime.trail.flush()),
-                timeout(
-                    REPLICAS_TIMEOUT,
-                    self.replicas_have_written(Trail::replicas_have_written)
-                ),
-            );
-            trail.is_late = (own, others) != (Ok(true), Ok(true));
+            trail.is_late = !self.flush_trail().await;
         }
         let mut query = TrailQuery {
             end: end.flatten(),
@@ -119,6 +112,18 @@ impl ControlShared {
                 return Ok(batch);
             }
         }
+    }
+
+    /// Waits until the trail has the records that all replicas have made so far. Returns `false` if this takes too long.
+    pub(super) async fn flush_trail(&self) -> bool {
+        let written = tokio::join!(
+            timeout(FLUSH_TIMEOUT, self.runtime.trail.flush()),
+            timeout(
+                REPLICAS_TIMEOUT,
+                self.replicas_have_written(Trail::replicas_have_written)
+            ),
+        );
+        written == (Ok(true), Ok(true))
     }
 
     /// Waits until the archive has the messages that all replicas have received so far. Returns
@@ -227,6 +232,7 @@ fn left(record: TrailRecord, clock: &ClockHistory) -> FoundMessage {
         cause: record.cause,
         original: record.original.filter(|_| !record.is_emitted()),
         is_resent: record.is_resent,
+        is_emitted: record.is_emitted(),
         received: clock.arrival(record.id, record.received()).time,
         binding: record.message_path.binding,
         session: record.message_path.session,

@@ -1,4 +1,4 @@
-//! Reloads the configuration file, and shows what a reload would change.
+//! Shows the configuration, reloads its file, and shows what a reload would change.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use crate::auth::Principal;
 use crate::bridge::ReloadError;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{self, Json, Query};
-use crate::types::{ReloadPlan, ReloadResponse};
+use crate::types::{ConfigurationView, ReloadPlan, ReloadResponse};
 
 /// The largest configuration file.
 const BODY: usize = 1 << 20;
@@ -34,6 +34,30 @@ pub(super) async fn require_applied_file(app: &AppState) -> Result<(), Problem> 
         return Err(Problem::new(ProblemKind::FileNotApplied, detail));
     }
     Ok(())
+}
+
+/// Show the configuration that is in use, as its file has it. Variables such as `${NAME}` are not expanded, and defaults
+/// are not added. Secret fields, headers, and URLs with a login or a query are `•••`.
+#[utoipa::path(
+    get, path = "/api/v1/config", tag = "state", operation_id = "configuration",
+    responses(
+        (status = 200, description = "The configuration", body = ConfigurationView),
+        (status = "default", description = "An error", body = ProblemDetails,
+         content_type = "application/problem+json"),
+    ),
+)]
+pub(crate) async fn show(
+    State(app): State<Arc<AppState>>,
+    _: Principal,
+    query: Query,
+) -> Result<Json<ConfigurationView>, Problem> {
+    query.end()?;
+    let text = app.bridge.redacted_configuration();
+    let text = text.ok_or_else(|| Problem::not_found("this bridge has no configuration file"))?;
+    Ok(Json(ConfigurationView {
+        configuration: serde_json::from_str(&text).map_err(|_| Problem::defect())?,
+        configured: app.bridge.configured().map(|at| at.to_string()),
+    }))
 }
 
 /// Read the configuration file again and apply the changes. Sessions and bindings without a change

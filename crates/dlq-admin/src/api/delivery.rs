@@ -248,13 +248,8 @@ pub(crate) async fn inject(
     let Ok(route) = name(&route) else {
         return Err(Problem::not_found("there is no such route"));
     };
-    let target = match &input.binding {
-        Some(text) => match name(text) {
-            Ok(binding) => InjectTarget::Binding(binding),
-            Err(why) => return Err(invalid("binding", why.to_string())),
-        },
-        None => InjectTarget::Pipeline,
-    };
+    let binding = input.binding_of(&route)?;
+    let target = binding.map_or(InjectTarget::Pipeline, InjectTarget::Binding);
     let message = input.message()?;
     require_active(&app, &route)?;
     let topic = message.topic.as_str();
@@ -354,7 +349,18 @@ pub(crate) fn qos(level: u8) -> Result<QoS, Problem> {
 }
 
 impl InjectRequest {
-    fn message(&self) -> Result<Message, Problem> {
+    /// The one binding that the request names, as `binding` or as `route/binding`.
+    pub(super) fn binding_of(&self, route: &Name) -> Result<Option<Name>, Problem> {
+        let own = |text: &str| {
+            let rest = text
+                .strip_prefix(route.as_str())
+                .and_then(|it| it.strip_prefix('/'));
+            name(rest.unwrap_or(text))
+        };
+        super::selection::read("binding", self.binding.as_ref(), own)
+    }
+
+    pub(super) fn message(&self) -> Result<Message, Problem> {
         let payload = match (&self.payload, &self.payload_base64) {
             (Some(_), Some(_)) => {
                 let detail = "`payload` and `payload_base64` are both set";

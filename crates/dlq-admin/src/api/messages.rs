@@ -2,6 +2,7 @@
 
 mod attribution;
 pub(super) mod hints;
+pub(crate) mod topics;
 mod view;
 
 use std::fmt::Display;
@@ -108,7 +109,8 @@ pub(crate) async fn list(
         match super::timeline::of_search(&app, &filter.which, earliest).await {
             Ok(incidents) => page.incidents = incidents,
             Err(_) => {
-                (page.gaps).push("the trail cannot say now which incidents there were".to_owned())
+                let gap = "the trail cannot say now which incidents there were";
+                page.gaps.push(gap.to_owned());
             }
         }
     }

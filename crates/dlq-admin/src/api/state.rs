@@ -8,8 +8,8 @@ use std::sync::Arc;
 use axum::extract::State;
 use bridge_core::{BindingKey, LinkState, Name, QoS, Quantity, SourceState};
 use bridge_runtime::{
-    BindingSpec, BindingStatus, Condition, ConditionType, DeliveryMode, RuntimeStatus, Severity,
-    StepCounts,
+    BindingSpec, BindingStatus, Condition, ConditionType, DeliveryMode, RouteSpec, RuntimeStatus,
+    Severity, StepCounts,
 };
 use serde::Deserialize as _;
 
@@ -19,9 +19,9 @@ use crate::problem::{Problem, ProblemDetails};
 use crate::rates::{BindingCounts, PerSecond};
 use crate::request::{Json, Query};
 use crate::types::{
-    AlarmView, BindingView, BridgeView, BudgetsView, ConditionView, ConnectionView, LeaveView,
-    List, MessageRates, MessageTotals, QueueSize, RemovedBinding, ReplicaRole, RouteView,
-    SessionView, StepView,
+    AlarmView, BindingView, BridgeView, BudgetsView, ConditionView, ConnectionView, ExpressionView,
+    LeaveView, List, MessageRates, MessageTotals, QueueSize, RemovedBinding, ReplicaRole,
+    RouteView, SessionView, StepView,
 };
 
 /// The most alarms that the state of the bridge lists.
@@ -303,7 +303,7 @@ pub(crate) async fn sessions(
 )]
 pub(crate) async fn routes(
     State(app): State<Arc<AppState>>,
-    _: Principal,
+    who: Principal,
     query: Query,
 ) -> Result<Json<List<RouteView>>, Problem> {
     query.end()?;
@@ -338,6 +338,11 @@ pub(crate) async fn routes(
             bindings: route.bindings.iter().map(|b| b.name.to_string()).collect(),
             last_received: received.get(&route.name).map(ToString::to_string),
             expect_every_seconds: route.expect_every.map(|every| every.as_secs()),
+            steps: if who.reads_content() {
+                expressions(route)
+            } else {
+                Vec::new()
+            },
         }
     });
     let items = routes.collect();
@@ -456,20 +461,48 @@ fn view(
         held_dead_letters: binding.held_dead_letters,
         rates: rate.map(Into::into),
         totals: totals.map(Into::into),
-        steps: binding.steps.iter().map(Into::into).collect(),
+        steps: step_views(binding),
     }
 }
 
-impl From<&StepCounts> for StepView {
-    fn from(counts: &StepCounts) -> Self {
-        Self {
+/// No step counts the messages that it lets pass. They follow from those that the binding has received.
+fn step_views(binding: &BindingStatus) -> Vec<StepView> {
+    let sum = |pick: fn(&StepCounts) -> u64| binding.steps.iter().map(pick).sum::<u64>();
+    let before_steps = binding.received + sum(|it| it.dropped + it.merged);
+    let mut next = before_steps.saturating_sub(sum(|it| it.added));
+    let view = |counts: &StepCounts| {
+        let input = next;
+        next =
+            (input + counts.added).saturating_sub(counts.dropped + counts.merged + counts.failed);
+        StepView {
             step: counts.step.to_string(),
+            input,
             dropped: counts.dropped,
             merged: counts.merged,
             added: counts.added,
             failed: counts.failed,
+            output: next,
         }
-    }
+    };
+    binding.steps.iter().map(view).collect()
+}
+
+/// The steps of each binding of `route` as the file has them.
+fn expressions(route: &RouteSpec) -> Vec<ExpressionView> {
+    let own = route.steps.iter().map(|step| (None, step));
+    let of_bindings = (route.bindings.iter()).flat_map(|it| {
+        it.steps
+            .iter()
+            .map(move |step| (Some(it.name.to_string()), step))
+    });
+    let views = own
+        .chain(of_bindings)
+        .map(|(binding, step)| ExpressionView {
+            binding,
+            step: step.id.to_string(),
+            expression: step.shown.to_string(),
+        });
+    views.collect()
 }
 
 impl From<&Quantity> for QueueSize {
@@ -484,6 +517,7 @@ impl From<&Quantity> for QueueSize {
 impl From<PerSecond> for MessageRates {
     fn from(rate: PerSecond) -> Self {
         Self {
+            incoming: rate.incoming,
             received: rate.received,
             delivered: rate.delivered,
             replayed: rate.replayed,

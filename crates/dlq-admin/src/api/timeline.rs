@@ -121,6 +121,7 @@ pub(crate) async fn history(
         Ok(HistoryView {
             step_seconds: step * 60,
             points: points.map(point).collect(),
+            gaps: hints::periods(&trail.gaps(Some(since), Some(until))?.gaps, |_| true),
         })
     };
     app.auditor.flush().await;

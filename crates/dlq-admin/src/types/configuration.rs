@@ -114,3 +114,15 @@ impl fmt::Display for PlannedQueue {
         })
     }
 }
+
+/// The configuration that is in use.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ConfigurationView {
+    /// The fields of the file. `spec/configuration.json` describes them.
+    #[schema(value_type = Object)]
+    pub configuration: serde_json::Value,
+    /// When the file was read.
+    #[schema(format = DateTime)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub configured: Option<String>,
+}

@@ -94,6 +94,7 @@ pub struct PropertiesInput {
     pub correlation_data: Option<String>,
     /// Names with values.
     #[serde(default)]
+    #[schema(value_type = Vec<Vec<String>>)]
     pub user_properties: Vec<(String, String)>,
 }
 
@@ -125,4 +126,37 @@ pub struct InjectResult {
     /// The id of the dead letter, if the message was refused.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dead_letter: Option<String>,
+}
+
+/// What one binding makes of a message.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ExplainedBinding {
+    /// The name of the binding.
+    pub binding: String,
+    /// The steps that the message reaches, in their order.
+    pub steps: Vec<StepOutcomeView>,
+    /// How many messages are left after the steps.
+    pub count: usize,
+    /// The topic of the first of them at the destination.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub destination_topic: Option<String>,
+    /// Why one of them would become a dead letter instead of being sent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
+}
+
+/// What one step makes of a message.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct StepOutcomeView {
+    /// Its list, its position and its name, as in `route.1.filter`.
+    pub step: String,
+    /// `passes`, `changes`, `drops` or `fails`.
+    pub outcome: String,
+    /// How many messages come out of it.
+    pub count: usize,
+    /// With `changes`: these messages. Some are left out if the answer would have more than 1 MiB of them.
+    pub results: Vec<super::StepResultView>,
+    /// With `fails`: why. The message would become a dead letter.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
 }

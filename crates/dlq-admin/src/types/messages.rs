@@ -149,6 +149,36 @@ pub struct MessagePage {
     pub progress: Option<SearchProgressView>,
 }
 
+/// The topics of a search.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct TopicList {
+    /// The topics that have been silent for the longest time, in this order.
+    pub items: Vec<TopicView>,
+    /// The number of all topics of the search.
+    pub total: u64,
+    /// When the trail begins. A topic that has been silent since then is missing.
+    #[schema(format = DateTime)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub trail_begins: Option<String>,
+    /// Why messages may be missing.
+    pub gaps: Vec<String>,
+}
+
+/// The messages of one topic, without those that a redrive, a resend or the timer of a step has made.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct TopicView {
+    /// The topic at the source.
+    pub topic: String,
+    /// How many there are. A message counts once for each of its bindings, and once for each part of a split. A message
+    /// that leaves its queue during the call can count twice.
+    pub count: u64,
+    /// When the latest one was received.
+    #[schema(format = DateTime)]
+    pub last_received: String,
+    /// The id of the latest one.
+    pub last_id: String,
+}
+
 /// The progress of a search in the archive.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize, ToSchema)]
 pub struct SearchProgressView {
@@ -288,6 +318,7 @@ pub struct PropertiesView {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub correlation_data: Option<String>,
     /// Names with values, in their order.
+    #[schema(value_type = Vec<Vec<String>>)]
     pub user_properties: Vec<(String, String)>,
 }
 

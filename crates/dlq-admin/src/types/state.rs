@@ -224,6 +224,21 @@ pub struct RouteView {
     /// The longest usual time between two messages, if the configuration has one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expect_every_seconds: Option<u64>,
+    /// The steps of the route and of its bindings. A viewer gets none, because an expression may name contents.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub steps: Vec<ExpressionView>,
+}
+
+/// One step as the configuration file has it.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ExpressionView {
+    /// The binding that has it; absent for a step of the route.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub binding: Option<String>,
+    /// Its list, its position and its name, as in `route.1.filter`.
+    pub step: String,
+    /// Its expression, or its settings as JSON. Variables are not expanded, and what may be a secret is `•••`.
+    pub expression: String,
 }
 
 /// One binding.
@@ -281,6 +296,12 @@ pub struct BindingView {
 pub struct StepView {
     /// Its list, its position and its name, as in `route.1.filter`.
     pub step: String,
+    /// The messages that have reached it.
+    #[serde(default, rename = "in")]
+    pub input: u64,
+    /// The messages that have come out of it.
+    #[serde(default, rename = "out")]
+    pub output: u64,
     /// The messages that it has dropped.
     pub dropped: u64,
     /// The messages that it has made a part of a result.
@@ -303,7 +324,10 @@ pub struct QueueSize {
 /// Messages per second.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct MessageRates {
-    /// Messages that the binding has received.
+    /// Messages from the source, before the steps.
+    #[serde(default)]
+    pub incoming: f64,
+    /// Messages that the binding has received, after the steps.
     pub received: f64,
     /// Messages that the destination has accepted.
     pub delivered: f64,

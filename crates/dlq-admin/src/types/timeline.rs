@@ -56,6 +56,8 @@ pub struct HistoryView {
     pub step_seconds: u64,
     /// The oldest first. There is none before the beginning of the trail, and none at all without a trail.
     pub points: Vec<PointView>,
+    /// The times in which the numbers are 0 because nothing was recorded, in words.
+    pub gaps: Vec<String>,
 }
 
 /// The sums over all bindings from one point to the next. A message counts once for each of its bindings. All numbers

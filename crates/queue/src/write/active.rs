@@ -154,8 +154,8 @@ impl ActiveSegment {
 
     /// Whether the next batch belongs into this segment, if segments should have `limit` bytes.
     ///
-    /// Each segment repeats the first frame, so compaction cannot free it. A segment therefore grows until that frame
-    /// is less than the eighth for which compaction copies a segment. Otherwise compaction would never end.
+    /// Compaction may copy a segment to free an eighth of it. It cannot free the first frame, which each segment
+    /// repeats. So a segment grows to nine times that frame; otherwise compaction would never end.
     pub(crate) fn has_room(&self, limit: u64) -> bool {
         self.len < limit.max(self.first_frame.saturating_mul(9))
     }

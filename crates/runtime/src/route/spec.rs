@@ -75,6 +75,8 @@ pub struct StepSpec {
     pub id: StepId,
     /// Its settings. Two steps with the same id, settings and files are equal.
     pub settings: serde_json::Value,
+    /// Its expression, or its settings as JSON, for people: variables are not expanded, and secrets are masked.
+    pub shown: Arc<str>,
     /// The step.
     pub step: Arc<dyn Step>,
 }

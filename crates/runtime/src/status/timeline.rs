@@ -18,7 +18,7 @@ const MAX_BINDINGS: usize = 100;
 
 /// What has to be written to the trail.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum TimelineRecord {
+pub(super) enum TimelineEntry {
     /// All records of one incident have the same number.
     Incident(u64, Incident<RecordedTime>),
     Minute(RecordedTime, MessageCounts),
@@ -26,7 +26,7 @@ pub(super) enum TimelineRecord {
 
 /// What the earlier checks have recorded.
 #[derive(Debug, Default)]
-pub(super) struct Timeline {
+pub(super) struct TimelineRecorder {
     open: BTreeMap<ConditionKey, OpenIncident>,
     last_id: u64,
     /// The counters of each binding at the previous check.
@@ -39,20 +39,20 @@ pub(super) struct Timeline {
 struct OpenIncident {
     id: u64,
     since: RecordedTime,
-    /// With the highest severity that it has had.
+    /// With the highest severity, and with all bindings and sessions that it has had.
     latest: LoggedCondition,
     /// When it was recorded, on the monotonic clock, and its number of events then.
     recorded: (Duration, Option<u64>),
 }
 
-impl Timeline {
+impl TimelineRecorder {
     /// Takes the conditions that the log has named and not ended. Those that are missing have ended.
     pub(super) fn note_conditions(
         &mut self,
         conditions: BTreeMap<ConditionKey, LoggedCondition>,
         now: ClockReading,
         clock: &ClockHistory,
-    ) -> Vec<TimelineRecord> {
+    ) -> Vec<TimelineEntry> {
         let ended = self
             .open
             .extract_if(.., |key, _| !conditions.contains_key(key));
@@ -64,7 +64,7 @@ impl Timeline {
         for (key, mut latest) in conditions {
             let recorded = (now.monotonic, latest.events);
             let Some(open) = self.open.get_mut(&key) else {
-                // It is a time, so that the next run has other ids.
+                // The id is the wall time, so the ids of two runs differ.
                 self.last_id = now.wall.as_millis().max(self.last_id + 1);
                 let open = OpenIncident {
                     id: self.last_id,
@@ -82,6 +82,14 @@ impl Timeline {
                 || age >= REPEAT_AFTER
                 || (age >= EVENTS_AFTER && latest.events != open.recorded.1);
             latest.condition.severity = highest.min(latest.condition.severity);
+            latest
+                .condition
+                .bindings
+                .append(&mut open.latest.condition.bindings);
+            latest
+                .condition
+                .sessions
+                .append(&mut open.latest.condition.sessions);
             open.latest = latest;
             if is_due {
                 open.recorded = recorded;
@@ -97,7 +105,7 @@ impl Timeline {
         bindings: BTreeMap<BindingKey, MessageCounts>,
         now: Timestamp,
         clock: &ClockHistory,
-    ) -> Option<TimelineRecord> {
+    ) -> Option<TimelineEntry> {
         let number = now.as_millis() / 60_000;
         let is_over = self.minute.is_some_and(|(present, ..)| present != number);
         let ended = is_over.then(|| self.end_minute()).flatten();
@@ -117,15 +125,15 @@ impl Timeline {
         ended
     }
 
-    /// A minute without any message gets no record, so that an idle bridge does not wear its disk.
-    pub(super) fn end_minute(&mut self) -> Option<TimelineRecord> {
+    /// A minute in which no message arrives, leaves or waits gets no record, so that an idle bridge does not wear its disk.
+    pub(super) fn end_minute(&mut self) -> Option<TimelineEntry> {
         let (_, at, counts) = self.minute.take()?;
-        (counts != MessageCounts::default()).then_some(TimelineRecord::Minute(at, counts))
+        (counts != MessageCounts::default()).then_some(TimelineEntry::Minute(at, counts))
     }
 }
 
 impl OpenIncident {
-    fn record(&self, until: Option<RecordedTime>) -> TimelineRecord {
+    fn record(&self, until: Option<RecordedTime>) -> TimelineEntry {
         let Condition {
             kind,
             severity,
@@ -147,7 +155,7 @@ impl OpenIncident {
             bindings: bindings.map(ToString::to_string).collect(),
             replica: None,
         };
-        TimelineRecord::Incident(self.id, incident)
+        TimelineEntry::Incident(self.id, incident)
     }
 }
 
@@ -181,7 +189,7 @@ mod tests {
         seconds: u64,
         state: impl Fn(u64) -> Option<(Severity, Option<u64>)>,
     ) -> Vec<(u64, Incident<RecordedTime>)> {
-        let (mut timeline, mut all) = (Timeline::default(), Vec::new());
+        let (mut timeline, mut all) = (TimelineRecorder::default(), Vec::new());
         for second in 0..seconds {
             let logged = state(second).map(|(severity, events)| {
                 let condition = Condition {
@@ -203,7 +211,7 @@ mod tests {
             });
             for record in timeline.note_conditions(logged.into_iter().collect(), at(second), CLOCK)
             {
-                let TimelineRecord::Incident(_, incident) = record else {
+                let TimelineEntry::Incident(_, incident) = record else {
                     panic!("{record:?}");
                 };
                 all.push((second, incident));
@@ -240,7 +248,7 @@ mod tests {
 
     #[test]
     fn each_message_is_in_one_minute_and_an_idle_minute_has_no_record() {
-        let (mut timeline, mut minutes) = (Timeline::default(), Vec::new());
+        let (mut timeline, mut minutes) = (TimelineRecorder::default(), Vec::new());
         for second in 0..400_u64 {
             // The binding is replaced after 90 s, so its counter begins again.
             let received = if second < 90 {
@@ -262,7 +270,7 @@ mod tests {
                 queued,
                 ..MessageCounts::default()
             };
-            TimelineRecord::Minute(time(second), counts)
+            TimelineEntry::Minute(time(second), counts)
         };
         assert_eq!(minutes, [minute(0, 59, 0), minute(60, 50, 5)]);
     }

@@ -55,7 +55,18 @@ impl StepKind {
     fn read(&self, id: StepId, section: &Cursor<'_>) -> Option<StepSpec> {
         let settings = section.value_of(&self.schema)?;
         match (self.build)(settings.clone()) {
-            Ok(step) => Some(StepSpec { id, settings, step }),
+            Ok(step) => {
+                let shown = match section.redacted() {
+                    Value::String(expression) => expression.into(),
+                    settings => settings.to_string().into(),
+                };
+                Some(StepSpec {
+                    id,
+                    settings,
+                    shown,
+                    step,
+                })
+            }
             Err(error) => {
                 // In the short form of the settings, the one value is the field.
                 let field = error.field.filter(|name| section.has(name));

@@ -113,6 +113,41 @@ impl<'a> Document<'a> {
         }
     }
 
+    fn redacted(&self, node: &Node) -> serde_json::Value {
+        // An alias has the place of its anchor, so a secret is masked wherever it is used.
+        let is_secret = |span: &Range<usize>| {
+            self.source.hides_part_of(span) || self.state.borrow().secrets.contains(span)
+        };
+        match &node.value {
+            Value::Scalar { .. } if node.is_null() => serde_json::Value::Null,
+            Value::Scalar { .. } if is_secret(&node.span) => secrets::MASK.into(),
+            Value::Scalar { text, plain } => {
+                let typed = serde_json::from_str(text).ok();
+                let is_typed =
+                    |it: &serde_json::Value| *plain && (it.is_number() || it.is_boolean());
+                typed
+                    .filter(is_typed)
+                    .unwrap_or_else(|| text.as_str().into())
+            }
+            Value::List(items) => items.iter().map(|item| self.redacted(item)).collect(),
+            Value::Map(entries) => {
+                // No schema says whether a key for anchors has a secret. Some brokers take a token as the user name.
+                let value = |entry: &MapEntry| {
+                    let value = self.redacted(&entry.node);
+                    let is_reference = value.as_str().is_some_and(secrets::is_reference);
+                    if !is_reference && (entry.key.starts_with("x-") || entry.key == "username") {
+                        return secrets::MASK.into();
+                    }
+                    value
+                };
+                entries
+                    .iter()
+                    .map(|it| (it.key.clone(), value(it)))
+                    .collect()
+            }
+        }
+    }
+
     pub(crate) fn into_report(mut self) -> Report {
         let state = self.state.into_inner();
         for range in state.secrets {
@@ -287,6 +322,13 @@ impl<'a> Cursor<'a> {
             Some(node) if self.document.source.hides(&node.span) => secrets::MASK.to_owned(),
             _ => excerpt(self.written()),
         }
+    }
+
+    /// This value as the file has it, with aliases replaced. Variables are not expanded, and each text that may be a
+    /// secret is masked. Call it after the value was read, because its schema may declare further secrets.
+    pub fn redacted(&self) -> serde_json::Value {
+        let node = self.node.map(|node| self.document.redacted(node));
+        node.unwrap_or_default()
     }
 
     /// Reports an error. `remedy` says what would be right; it may be empty.

@@ -96,11 +96,12 @@ fn mask_key(
 fn contains_a_secret(text: &str) -> bool {
     let lower = text.to_ascii_lowercase();
     // The path of a webhook is often its password.
-    let has_long_path = (lower.starts_with("http") || lower.contains(":http"))
-        && text
-            .splitn(4, '/')
-            .nth(3)
-            .is_some_and(|path| path.len() >= 8);
+    let has_long_path =
+        (lower.starts_with("http") || lower.starts_with("ws") || lower.contains(":http"))
+            && text
+                .splitn(4, '/')
+                .nth(3)
+                .is_some_and(|path| path.len() >= 8);
     let has_login = text.contains(':') && text.contains('@') || lower.contains("password=");
     let has_pair = text.split_whitespace().any(|word| {
         let name = word.split_once([':', '=']).map(|(name, _)| name);

@@ -99,6 +99,7 @@ pub fn specs(of_binding: bool, steps: impl IntoIterator<Item = TextStep>) -> Vec
         StepSpec {
             id: StepId::new(of_binding, position, kind.split('(').next().unwrap()),
             settings: serde_json::Value::Null,
+            shown: Arc::default(),
             step: Arc::new(step),
         }
     };

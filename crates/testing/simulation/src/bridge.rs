@@ -583,6 +583,7 @@ impl Bridge {
             log_level: LogLevel::Info,
             tests: 0,
             references: bridge_service::References::default(),
+            redacted: "{}".into(),
             is_leaving: false,
         }
     }

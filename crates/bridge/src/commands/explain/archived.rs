@@ -7,6 +7,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, ensure};
 use bridge_config::SourceFile;
+use bridge_control::FOR_EVER;
 use bridge_control::MessageState;
 use bridge_core::{
     BindingKey, Clock as _, Message, MessageId, QoS, Reason, StoredMessage, SystemClock, Timestamp,
@@ -21,7 +22,6 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::ExplainArgs;
-use super::steps::FOR_EVER;
 use crate::args::SourceArgs;
 use crate::args::time::{self, TimeArg};
 use crate::client::{AdminClient, local};

@@ -3,20 +3,12 @@
 use std::time::Duration;
 
 use bridge_config::ColorMode;
-use bridge_core::{EventTime, Message, MessageId, StepId, StoredMessage, Timestamp};
-use bridge_runtime::{BindingSpec, RouteSpec, StepFailure, StepResult, StepTrial};
+use bridge_control::SingleTrial;
+use bridge_core::{EventTime, Message, StepId, StoredMessage, Timestamp};
+use bridge_runtime::{BindingSpec, RouteSpec, StepFailure};
 use serde_json::{Value, json};
 
 use crate::output;
-
-/// Longer than any timer.
-pub(super) const FOR_EVER: Duration = Duration::from_secs(10 * 366 * 24 * 60 * 60);
-
-/// What the first steps of a binding make of one message, if no other one comes.
-pub(super) struct SingleTrial {
-    pub(super) trial: StepTrial,
-    pub(super) results: Vec<StepResult>,
-}
 
 /// One step of a binding.
 pub(super) struct ExplainedStep {
@@ -35,31 +27,6 @@ struct ShownMessage {
     time: Option<EventTime>,
     /// How long after the message a timer has made it.
     delay: Duration,
-}
-
-impl SingleTrial {
-    /// Runs the first `count` steps.
-    pub(super) fn of(
-        route: &RouteSpec,
-        binding: &BindingSpec,
-        count: usize,
-        (message, now): &(Message, Timestamp),
-    ) -> Self {
-        let stored = StoredMessage::new(
-            MessageId::new(*now, [0; 10]),
-            route.source.clone(),
-            *now,
-            message.clone(),
-        );
-        let mut trial = bridge_control::first_steps(route, binding, count);
-        let results = [
-            trial.advance_to(*now),
-            trial.receive(stored),
-            trial.advance_to(now.after(FOR_EVER)),
-        ]
-        .concat();
-        Self { trial, results }
-    }
 }
 
 impl ExplainedStep {

@@ -541,6 +541,31 @@ routes:
     }
 }
 
+#[tokio::test]
+#[ignore = "long suite: it sends 100,000 messages"]
+async fn i34_a_search_by_topic_with_100_000_topics_stays_within_64_mib() {
+    const COUNT: u64 = 100_000;
+    let broker = || {
+        Mosquitto::builder()
+            .terse()
+            .max_queued_messages(1_000_000)
+            .start()
+    };
+    let builder = Fixture::builder(|config| config.top("limits: { memory: 64 MiB }"));
+    let measured = Measured::watch(builder.between(broker().await, broker().await).await);
+    let reading = |number| RawPublish::new(format!("plants/7/meters/{number:020}/energy"), "1");
+    measured.env.publish((0..COUNT).map(reading)).await;
+
+    let found = wait_for("all are counted", timeout(), async || {
+        let found = measured.env.json("find # --by-topic --limit 3").await;
+        (found["total"] == COUNT).then_some(found)
+    })
+    .await;
+
+    assert_eq!(found["items"][0]["topic"], reading(0).topic);
+    measured.report("100,000 topics", COUNT);
+}
+
 /// A message with 100 kB of empty user properties.
 fn with_empty_properties(number: u64) -> RawPublish {
     let empty = || RawProperty::user("", "");

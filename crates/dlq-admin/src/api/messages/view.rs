@@ -95,13 +95,19 @@ impl OriginalView {
     }
 }
 
-impl From<StepPreview> for StepPreviewView {
-    fn from(preview: StepPreview) -> Self {
-        let results = preview.payloads.iter().map(|payload| StepResultView {
+impl StepResultView {
+    pub(crate) fn of(payload: &[u8]) -> Self {
+        Self {
             payload: BASE64.encode(payload),
             payload_text: str::from_utf8(payload).ok().map(str::to_owned),
             payload_b3sum_start: PayloadDigest::of(payload).to_string(),
-        });
+        }
+    }
+}
+
+impl From<StepPreview> for StepPreviewView {
+    fn from(preview: StepPreview) -> Self {
+        let results = preview.payloads.iter().map(|it| StepResultView::of(it));
         Self {
             route: preview.binding.route.to_string(),
             binding: preview.binding.binding.to_string(),

@@ -72,6 +72,7 @@ fn add_numbers(sum: &mut BindingView, other: BindingView) {
     sum.held_dead_letters += other.held_dead_letters;
     if let Some(other) = other.rates {
         let rates = sum.rates.get_or_insert_with(MessageRates::default);
+        rates.incoming += other.incoming;
         rates.received += other.received;
         rates.delivered += other.delivered;
         rates.replayed += other.replayed;
@@ -88,6 +89,8 @@ fn add_numbers(sum: &mut BindingView, other: BindingView) {
     }
     for other in other.steps {
         if let Some(step) = sum.steps.iter_mut().find(|it| it.step == other.step) {
+            step.input += other.input;
+            step.output += other.output;
             step.dropped += other.dropped;
             step.merged += other.merged;
             step.added += other.added;

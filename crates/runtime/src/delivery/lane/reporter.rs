@@ -77,6 +77,12 @@ pub(crate) struct LaneActivity {
     pub(crate) last_received: Option<Timestamp>,
     /// How many messages were delivered, deferred or given up.
     pub(crate) verdicts: u64,
+    /// The same, but the parts of a split count as one message.
+    pub(crate) incoming: u64,
+    /// The further parts of splits that have not reached the lane yet.
+    awaited_parts: u64,
+    /// How many messages the steps have dropped.
+    pub(crate) filtered: u64,
     /// How many messages were delivered, were dropped by a policy, and became dead letters.
     pub(crate) delivered: u64,
     pub(crate) dropped: u64,
@@ -224,6 +230,10 @@ impl Reporter {
     fn note_received(&mut self, stored: &StoredMessage, time: &AgeTracker) {
         if stored.emitted_by().is_none() {
             self.activity.received += 1;
+            match self.activity.awaited_parts.checked_sub(1) {
+                Some(left) => self.activity.awaited_parts = left,
+                None => self.activity.incoming += 1,
+            }
             self.activity.last_received = Some(time.now().wall);
         }
     }
@@ -363,6 +373,10 @@ impl Reporter {
 
     /// A message has been through the steps.
     fn passed_steps(&mut self, original: &StoredMessage, run: &StepRun, time: &AgeTracker) {
+        self.activity.filtered += run.counts.iter().map(|it| it.dropped).sum::<u64>();
+        if original.emitted_by().is_none() && run.failure.is_none() {
+            self.activity.awaited_parts += run.payloads.len().saturating_sub(1) as u64;
+        }
         if run.payloads.is_empty() && run.failure.is_none() {
             // The steps have filtered the message out. It still shows that the route receives
             // messages and that its steps work.

@@ -54,7 +54,7 @@ pub(crate) enum ConditionChange {
 #[derive(Debug)]
 pub(crate) struct LoggedCondition {
     pub(crate) condition: Condition,
-    /// When it was last there, or when its latest single event happened, on the monotonic clock.
+    /// The latest time at which it may have been there, or when its latest single event happened, on the monotonic clock.
     pub(crate) last_seen: Duration,
     /// The number of its single events.
     pub(crate) events: Option<u64>,
@@ -80,6 +80,8 @@ struct ListEntry {
     is_present: bool,
     first_seen: ClockReading,
     last_seen: Duration,
+    /// The first update in which it was absent; the latest update while it is present.
+    ended: Duration,
     /// The severity that the log has named.
     logged: Option<Severity>,
     /// For single events: their number, and when it has last grown.
@@ -126,7 +128,9 @@ impl ConditionList {
         }
         // Only the log still needs an entry whose cause is gone.
         self.entries.retain(|key, entry| {
-            entry.is_present = false;
+            if std::mem::take(&mut entry.is_present) {
+                entry.ended = now.monotonic;
+            }
             causes.contains_key(key)
                 || entry.logged.is_some()
                 || now.monotonic < entry.last_seen + LOG_END_AFTER
@@ -159,7 +163,7 @@ impl ConditionList {
         let describe = |(key, entry): (&ConditionKey, &ListEntry)| {
             let logged = LoggedCondition {
                 condition: entry.condition.clone(),
-                last_seen: entry.events.map_or(entry.last_seen, |(_, at)| at),
+                last_seen: entry.events.map_or(entry.ended, |(_, at)| at),
                 events: entry.events.map(|(count, _)| count),
             };
             (key.clone(), logged)
@@ -253,6 +257,7 @@ impl ListEntry {
             is_present,
             first_seen,
             last_seen,
+            ended: now.monotonic,
             logged: continued.and_then(|entry| entry.logged),
             events,
         }

@@ -309,6 +309,7 @@ impl MeterSetup {
             let spec = |((name, step), position): ((&str, _), _)| StepSpec {
                 id: StepId::new(true, position, name),
                 settings: name.into(),
+                shown: Arc::default(),
                 step,
             };
             binding.steps = steps.zip(1..).map(spec).collect();

@@ -65,6 +65,7 @@ pub fn set_steps(route: &mut RouteSpec, is_corrected: bool) {
     let spec = |of_binding, name, text: &str, step: Arc<dyn Step>| StepSpec {
         id: StepId::new(of_binding, 1, name),
         settings: text.into(),
+        shown: Arc::default(),
         step,
     };
     let value = format!("{WORDS} | .[1] // .[0]");
