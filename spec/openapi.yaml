@@ -506,47 +506,6 @@ paths:
               schema:
                 $ref: "#/components/schemas/Problem"
       x-scope: bridge
-  /api/v1/dead-letters/delete:
-    post:
-      tags:
-      - dead letters
-      summary: Delete dead letters. They cannot be restored.
-      description: |-
-        Their payloads leave the store too. Their originals stay in the archive: see `POST /api/v1/messages/delete`.
-        The status is 200 if all of them were deleted, and 207 if one was not.
-      operationId: delete
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: "#/components/schemas/DeleteRequest"
-        required: true
-      responses:
-        "200":
-          description: All of them were deleted
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/DeleteResponse"
-        "202":
-          description: A job has begun
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/JobView"
-        "207":
-          description: "At least one was not deleted: each result says why"
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/DeleteResponse"
-        default:
-          description: An error
-          content:
-            application/problem+json:
-              schema:
-                $ref: "#/components/schemas/Problem"
-      x-scope: bridge
   /api/v1/dead-letters/export:
     get:
       tags:
@@ -856,12 +815,12 @@ paths:
       tags:
       - dead letters
       summary: >-
-        Redrive dead letters. Each one goes to the end of the queue of the binding that
-        has given it up.
+        Redrive any number of dead letters. Each one goes to the end of the queue of
+        the binding that has given it up.
       description: |-
-        The status is 200 if all of them have moved. It is 207 if one has not moved, or was refused
-        again during `wait`. The redrive continues if the client disconnects. It is refused with 409 while the
-        configuration file differs from what runs.
+        The status is 200 if all of them have moved. It is 207 if one has not moved, or was refused again during `wait`. It
+        is 202 if they are more than 10,000, or have not all moved after 20 seconds: the redrive then continues as a job. It
+        also continues if the client disconnects. It is refused with 409 while the configuration file differs from what runs.
       operationId: redrive
       parameters:
       - name: wait
@@ -885,7 +844,7 @@ paths:
               schema:
                 $ref: "#/components/schemas/RedriveResponse"
         "202":
-          description: A job has begun
+          description: The redrive continues as this job
           content:
             application/json:
               schema:
@@ -1449,6 +1408,181 @@ paths:
               schema:
                 $ref: "#/components/schemas/Problem"
       x-scope: bridge
+  /api/v1/messages/export:
+    get:
+      tags:
+      - messages
+      summary: |-
+        Export messages with their payloads, the oldest first. A row is a message as it was received, after the `decode` of
+        its route. With the state `queued`, `deferred` or `dead_letter`, it is a stored message, after the steps.
+      description: |-
+        The export is a job, which shows its progress and can be cancelled. If rows are missing, the last line says why, and
+        the answer ends without its last HTTP chunk, so that the client fails.
+      operationId: export_messages
+      parameters:
+      - name: topic
+        in: query
+        description: A topic filter that matches the topic at the source or at the destination.
+        required: false
+        schema:
+          type: string
+        example: sensors/+/temperature
+      - name: contains
+        in: query
+        description: A text that the topic at the source or at the destination contains.
+        required: false
+        schema:
+          type: string
+      - name: text
+        in: query
+        description: |-
+          A text that the payload, a header or the topic contains, in capital or small letters.
+          This searches the archive, the queues and the dead letters.
+        required: false
+        schema:
+          type: string
+        example: "4711"
+      - name: where
+        in: query
+        description: |-
+          A jq expression that is `true` for the message, as in the step `filter`. It searches the same
+          places as `text`.
+        required: false
+        schema:
+          type: string
+        example: .order == 4711
+      - name: id
+        in: query
+        description: |-
+          The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+          or a resend have made from it.
+        required: false
+        schema:
+          type: string
+      - name: key
+        in: query
+        description: >-
+          The value that the `trail_key` of the route names. Its first 128 bytes are
+          compared.
+        required: false
+        schema:
+          type: string
+        example: ORDER-4711
+      - name: digest
+        in: query
+        description: >-
+          The BLAKE3 digest of the payload, as `b3sum` prints it. Its first 16 digits are
+          compared.
+        required: false
+        schema:
+          type: string
+          pattern: ^[0-9a-fA-F]{16,64}$
+      - name: route
+        in: query
+        description: The name of the route.
+        required: false
+        schema:
+          type: string
+      - name: binding
+        in: query
+        description: The name of the binding, or `route/binding`.
+        required: false
+        schema:
+          type: string
+      - name: since
+        in: query
+        description: "Received at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
+        required: false
+        schema:
+          type: string
+      - name: until
+        in: query
+        description: Received before this time, or longer ago than this age.
+        required: false
+        schema:
+          type: string
+      - name: state
+        in: query
+        description: "`in_progress`, `queued`, `deferred`, `dead_letter`, `delivered`, `merged` or `dropped`."
+        required: false
+        schema:
+          type: string
+      - name: reason
+        in: query
+        description: Only dead letters with this reason.
+        required: false
+        schema:
+          type: string
+        example: not_authorized
+      - name: entry
+        in: query
+        description: Only these dead letters or waiting messages, with commas between their ids.
+        required: false
+        schema:
+          type: string
+        example: telemetry~cloud~4711~9c1f03ab
+      - name: message_id
+        in: query
+        description: >-
+          Like `id`. Among dead letters, it leaves out those that were made from the
+          message.
+        required: false
+        schema:
+          type: string
+      - name: format
+        in: query
+        description: "`csv`, or `jsonl` for one object of JSON on each line, which is the default"
+        required: false
+        schema:
+          type: string
+          pattern: ^(csv|jsonl)$
+      - name: columns
+        in: query
+        description: >-
+          A jq expression that makes an object of the payload. Its fields are the columns
+          behind `id`, `received` and `topic`. Each output is a row
+        required: false
+        schema:
+          type: string
+        example: "{temp: .temperature, unit}"
+      - name: allow_incomplete
+        in: query
+        description: >-
+          End the answer normally although the job is `incomplete`. Read the job to learn
+          what is missing
+        required: false
+        schema:
+          type: boolean
+      - name: dry_run
+        in: query
+        description: Only check the request
+        required: false
+        schema:
+          type: boolean
+      responses:
+        "200":
+          description: The rows
+          headers:
+            Bridge-Job:
+              schema:
+                type: string
+              description: The id of the job
+          content:
+            text/csv:
+              schema:
+                type: string
+            application/x-ndjson:
+              schema:
+                type: string
+        "204":
+          description: "With `dry_run`: the request is valid"
+        default:
+          description: An error
+          content:
+            application/problem+json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+      x-scope: bridge
   "/api/v1/messages/{entry}":
     get:
       tags:
@@ -1916,7 +2050,7 @@ paths:
           type: string
       - name: binding
         in: query
-        description: The name of the binding
+        description: The name of the binding, or `route/binding`
         required: false
         schema:
           type: string
@@ -2886,7 +3020,7 @@ components:
           type:
           - string
           - "null"
-          description: The text that the broker sent with the refusal, if there is one.
+          description: The text that the server has sent with its refusal, or the error of the step.
         received:
           type: string
           format: date-time
@@ -2946,82 +3080,6 @@ components:
           description: Leave the archive as it is.
           default: false
       additionalProperties: false
-    DeleteRequest:
-      type: object
-      description: "Selects dead letters: with `ids`, or with `filter` and `limit`."
-      properties:
-        confirm:
-          type: boolean
-          description: An empty filter selects all dead letters. It needs `true` here.
-        filter:
-          oneOf:
-          - $ref: "#/components/schemas/MessageQuery"
-            description: Selects the dead letters that match, the oldest first.
-          - type: "null"
-        ids:
-          type:
-          - array
-          - "null"
-          items:
-            type: string
-          description: The ids of the dead letters, at most 10,000.
-          maxItems: 10000
-        job:
-          type: boolean
-          description: "`true` selects all dead letters that match the filter, without a limit. The answer is a job."
-        limit:
-          type:
-          - integer
-          - "null"
-          format: int64
-          description: "With `filter`: the largest number of dead letters; 10,000 by default."
-          maximum: 10000
-          minimum: 1
-      additionalProperties: false
-    DeleteResponse:
-      type: object
-      description: The result for each dead letter.
-      required:
-      - requested
-      - deleted
-      - results
-      properties:
-        deleted:
-          type: integer
-          description: How many of them were deleted.
-          minimum: 0
-        only_replica:
-          type: string
-          description: The replica that has answered, if the answer covers no other.
-        requested:
-          type: integer
-          description: The number of selected dead letters.
-          minimum: 0
-        results:
-          type: array
-          items:
-            $ref: "#/components/schemas/DeleteResult"
-          description: The results, in the order of the request.
-    DeleteResult:
-      type: object
-      description: The result of the deletion of one dead letter.
-      required:
-      - id
-      - outcome
-      properties:
-        id:
-          type: string
-          description: The id of the dead letter.
-        message_id:
-          type:
-          - string
-          - "null"
-          description: The new id of the message after the redrive.
-        outcome:
-          type: string
-          description: |-
-            `deleted`, or else `not_found`, `already_redriven`, `store_failed`, `stopping` or
-            `unanswered`.
     DeletedView:
       type: object
       description: >-
@@ -3046,6 +3104,13 @@ components:
           type: integer
           format: int64
           description: Queued and deferred messages.
+          minimum: 0
+        with_other_data:
+          type: integer
+          format: int64
+          description: |-
+            How many of all these also have data that the selection does not match, such as that of another customer. The
+            `notes` of the job say which.
           minimum: 0
     ExplainedBinding:
       type: object
@@ -3385,6 +3450,11 @@ components:
           - string
           - "null"
           description: Why the message was refused, or which policy has dropped it.
+        reason_string:
+          type:
+          - string
+          - "null"
+          description: The text that the server has sent with its refusal, or the error of the step.
         route:
           type: string
           description: The name of the route.
@@ -3484,7 +3554,7 @@ components:
           type: integer
           format: int64
           description: |-
-            How many of the matching ones it has moved, deleted or resent. The steps of a resend have dropped
+            How many of the matching ones it has moved, deleted or resent; for an export, its rows. The steps of a resend have dropped
             those that are neither here nor in `failed`.
           minimum: 0
         dry_run:
@@ -3499,7 +3569,7 @@ components:
         failed:
           type: object
           description: |-
-            How many of the matching ones have failed, by outcome. For a resend, `gaps` counts the periods in which
+            How many of the matching ones have failed, by outcome. For a resend or an export, `gaps` counts the periods in which
             messages may be missing; `notes` names them. For a delete, `resend_running` and `unknown_keys` count
             no messages either.
           additionalProperties:
@@ -3520,7 +3590,7 @@ components:
           description: The id of the job.
         kind:
           type: string
-          description: "`redrive`, `delete` or `resend`."
+          description: "`redrive`, `resend`, `delete` or `export`."
         looked_at:
           type: integer
           format: int64
@@ -4890,13 +4960,13 @@ components:
           maxItems: 10000
         job:
           type: boolean
-          description: "`true` selects all dead letters that match the filter, without a limit. The answer is a job."
+          description: "`true` answers at once with a job. If a queue stays full or the store fails, a job waits for ten minutes."
         limit:
           type:
           - integer
           - "null"
           format: int64
-          description: "With `filter`: the largest number of dead letters; 10,000 by default."
+          description: "With `filter`: the largest number of dead letters. Without it, there is no limit."
           maximum: 10000
           minimum: 1
       additionalProperties: false
@@ -4908,6 +4978,13 @@ components:
       - moved
       - results
       properties:
+        expression_failures:
+          type:
+          - integer
+          - "null"
+          format: int64
+          description: On how many dead letters `where` has failed. They stay, and the status is 207.
+          minimum: 0
         moved:
           type: integer
           description: How many of them have moved to their queues, or would move.
@@ -4955,6 +5032,11 @@ components:
           - string
           - "null"
           description: Why the message was refused, or which policy has dropped it.
+        reason_string:
+          type:
+          - string
+          - "null"
+          description: The text that the server has sent with its refusal, or the error of the step.
         verdict:
           type:
           - string
@@ -5633,6 +5715,11 @@ components:
           - string
           - "null"
           description: Why the message was refused, or which policy has dropped it.
+        reason_string:
+          type:
+          - string
+          - "null"
+          description: The text that the server has sent with its refusal, or the error of the step.
         verdict:
           type: string
           description: "`delivered`, `refused`, `deferred`, `dropped`, or `queued` if it still waits."
@@ -5646,7 +5733,9 @@ components:
       type: apiKey
       in: cookie
       name: bridge
-      description: Over TLS, its name is `__Host-bridge`
+      description: >-
+        Over TLS, its name is `__Host-bridge`. If the address has a port, the name ends
+        with it, as in `bridge-8080`
     token:
       type: http
       scheme: bearer
@@ -5666,6 +5755,6 @@ tags:
 - name: actions
   description: Who did what
 - name: jobs
-  description: Resends, and redrives and deletions of many dead letters
+  description: Resends, deletes, exports and long redrives
 - name: delivery
   description: Paused bindings and test messages

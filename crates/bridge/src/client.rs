@@ -13,3 +13,5 @@ mod token;
 
 pub(crate) use admin::{AdminClient, block_on};
 pub(crate) use error::{ClientError, as_usage};
+pub(crate) use http::ResponseStream;
+pub(crate) use lines::LineBuffer;

@@ -133,7 +133,7 @@ enum Command {
     /// Delete messages for good: from queues, dead letters and the archive
     #[command(after_help = format!("{}\n\n{}", help::DELETE, exit::HELP))]
     Delete(Box<delete::DeleteArgs>),
-    /// Show or cancel jobs, which resend, redrive or delete many messages
+    /// Show or cancel jobs, which redrive, resend, delete or export many messages
     #[command(subcommand)]
     Jobs(jobs::JobsCommand),
     /// Pause or resume the bindings of a running bridge

@@ -10,7 +10,7 @@ mod text;
 pub(crate) mod zone;
 
 pub(crate) use bridge_core::escape::{escape, escape_json, escape_lines};
-pub(crate) use export::{ExportWriter, csv_cell};
+pub(crate) use export::ExportWriter;
 pub(crate) use folder::FolderStatus;
 pub(crate) use progress::Progress;
 pub(crate) use stream::{

@@ -1,45 +1,27 @@
-//! Redriving and deleting selected dead letters.
+//! The calls that redrive dead letters. Each redrive is done by the worker of a job, whatever its size. A call only
+//! waits for that worker, and the job is listed if the call cannot wait for its end.
 
 use std::collections::HashMap;
-use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{BindingKey, BoxFuture, StoreError};
+use bridge_core::{BindingKey, StoreError};
 use bridge_runtime::operator::WatchReceiver;
-use futures_util::future::{FutureExt, join_all};
-use tokio::time::Instant;
+use futures_util::future::join_all;
+use tokio::time::{Instant, timeout_at};
 
-use crate::moves::{DeadLetterAction, MessageFacts};
+use crate::job::{RedriveReport, RedriveWorker};
+use crate::moves::DeadLetterAction;
 use crate::scan::{DeadLetterScan, ReadOrder};
 use crate::{
     Control, ControlError, ControlShared, DeadLetterFilter, EntryId, EntryOutcome, EntryResult,
-    RedriveVerdict,
+    JobObserver, JobState, JobStatus, RedriveVerdict,
 };
 
-/// What a job does with each entry.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum JobKind {
-    /// Puts it back into its queue.
-    Redrive,
-    /// Deletes it.
-    Delete,
-}
-
-impl JobKind {
-    /// The name of the kind in the API.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Redrive => "redrive",
-            Self::Delete => "delete",
-        }
-    }
-}
-
-/// How many entries one call may select. A job takes any number.
+/// For how many entries one call returns results. A job takes any number.
 pub const MAX_PER_CALL: usize = 10_000;
-/// How many entries of one call the store handles at a time.
-const BATCH_SIZE: usize = 64;
+/// How long a call waits until its entries have moved. Then it returns the job.
+const CALL_TIME: Duration = Duration::from_secs(20);
 
 /// Which dead letters a call selects.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,6 +35,8 @@ pub enum Selection {
         /// The highest number of entries.
         limit: usize,
     },
+    /// All entries that match the filter.
+    All(DeadLetterFilter),
 }
 
 /// How to redrive.
@@ -64,10 +48,60 @@ pub struct RedriveOptions {
     pub wait: Option<Duration>,
 }
 
+/// A redrive that may become a job.
+#[derive(Debug, Clone)]
+pub struct Redrive {
+    /// The dead letters.
+    pub selection: Selection,
+    /// The selection in words.
+    pub about: String,
+    /// A job does not wait for verdicts: it counts them.
+    pub options: RedriveOptions,
+}
+
+/// What [`Control::redrive_or_start_job`] returns.
+#[derive(Debug, Clone)]
+pub enum RedriveAnswer {
+    /// The redrive has ended.
+    Ended {
+        /// The result of each entry, in the order of the given ids, or of the entries' numbers.
+        results: Vec<EntryResult>,
+        /// On how many dead letters the expression of the filter has failed. They stay.
+        expression_failures: u64,
+    },
+    /// The redrive continues as this job.
+    Job(Box<JobStatus>),
+}
+
+impl Selection {
+    /// The filter, unless the entries are named.
+    pub const fn filter(&self) -> Option<&DeadLetterFilter> {
+        match self {
+            Self::Ids(_) => None,
+            Self::Matching { filter, .. } | Self::All(filter) => Some(filter),
+        }
+    }
+
+    /// How many ids a call has to keep in memory.
+    fn most_ids(&self) -> usize {
+        match self {
+            Self::Ids(ids) => ids.len(),
+            Self::Matching { limit, .. } => *limit,
+            Self::All(_) => MAX_PER_CALL,
+        }
+    }
+
+    /// On how many dead letters the expression has failed since the last call.
+    pub(crate) fn take_expression_failures(&self) -> u64 {
+        let search = self.filter().and_then(|filter| filter.search.as_ref());
+        let failures = search.and_then(|search| search.filter.content.take_failures());
+        failures.map_or(0, |(count, _)| count)
+    }
+}
+
 impl Control {
-    /// Puts dead letters back at the end of their own bindings' queues, the oldest first. Returns
-    /// the result of each entry, in the order of the given ids, or in the order of the entries'
-    /// numbers.
+    /// Puts dead letters back at the end of their own bindings' queues, the oldest first, and waits for the end.
+    /// Returns the result of each entry, in the order of the given ids, or in the order of the entries' numbers.
     ///
     /// A redrive that has begun is finished, also when the future is dropped.
     ///
@@ -77,8 +111,8 @@ impl Control {
     ///
     /// - [`ControlError::Stopping`] if the bridge is stopping.
     /// - [`ControlError::NoSuchBinding`] if the filter names an unknown route or binding.
-    /// - [`ControlError::TooMany`] if the call names more than [`MAX_PER_CALL`] entries.
-    /// - [`ControlError::Busy`] if other running calls have selected too many entries.
+    /// - [`ControlError::TooMany`] if the call selects more than [`MAX_PER_CALL`] entries.
+    /// - [`ControlError::Busy`] if too many other calls are running.
     /// - [`ControlError::Store`] if the store cannot be read.
     /// - [`ControlError::Failed`] if the task of the call panics.
     pub async fn redrive(
@@ -86,89 +120,183 @@ impl Control {
         selection: Selection,
         options: RedriveOptions,
     ) -> Result<Vec<EntryResult>, ControlError> {
-        self.change(JobKind::Redrive, selection, options).await
+        let redrive = Redrive {
+            selection,
+            about: String::new(),
+            options,
+        };
+        match self.call_redrive(redrive, None).await? {
+            RedriveAnswer::Ended { results, .. } => Ok(results),
+            RedriveAnswer::Job(_) => Err(ControlError::TooMany),
+        }
     }
 
-    /// Deletes dead letters; [`Control::scrub`] then removes their bytes. Returns the result of each entry, like [`Control::redrive`].
+    /// Like [`Self::redrive`], for any number of dead letters. If they are more than [`MAX_PER_CALL`], or have not all
+    /// moved after 20 seconds, the redrive continues as a job. Only then does `observer` get its reports.
     ///
     /// # Errors
     ///
-    /// The errors of [`Control::redrive`].
-    pub async fn delete(&self, selection: Selection) -> Result<Vec<EntryResult>, ControlError> {
-        let options = RedriveOptions::default();
-        self.change(JobKind::Delete, selection, options).await
+    /// The errors of [`Self::redrive`].
+    pub async fn redrive_or_start_job(
+        &self,
+        redrive: Redrive,
+        observer: Arc<dyn JobObserver>,
+    ) -> Result<RedriveAnswer, ControlError> {
+        self.call_redrive(redrive, Some(observer)).await
     }
 
-    async fn change(
+    /// Starts a redrive as a job, and returns at once.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Busy`] if no further job may run, [`ControlError::NoSuchBinding`] if the
+    /// filter names an unknown route or binding, or [`ControlError::Stopping`] if the bridge is stopping.
+    pub fn start_redrive(
         &self,
-        kind: JobKind,
-        selection: Selection,
-        options: RedriveOptions,
-    ) -> Result<Vec<EntryResult>, ControlError> {
+        redrive: Redrive,
+        observer: Arc<dyn JobObserver>,
+    ) -> Result<JobStatus, ControlError> {
         let shared = self.running()?;
+        shared.require_known(redrive.selection.filter())?;
+        let report = RedriveReport::of_job(observer);
+        Ok(RedriveWorker::start(&shared, redrive, report)?.0)
+    }
+
+    /// Deletes these dead letters from the store, and nothing else. Their bytes stay in its files, and their originals in
+    /// the archive. Unlike [`Self::delete_messages`], this needs no thread, so it also works in simulated time.
+    ///
+    /// # Errors
+    ///
+    /// [`ControlError::Stopping`], [`ControlError::TooMany`] or [`ControlError::Busy`], as for [`Self::redrive`].
+    pub async fn delete_dead_letters(
+        &self,
+        ids: Vec<EntryId>,
+    ) -> Result<Vec<EntryResult>, ControlError> {
+        let (shared, count) = (self.running()?, ids.len());
         let work = shared.clone();
-        let asked = match &selection {
-            Selection::Ids(ids) => ids.len(),
-            Selection::Matching { filter, limit } => {
-                shared.require_known(filter)?;
-                *limit
-            }
-        };
-        work.detached(asked, async move {
-            let chosen = shared.select(&selection).await?;
-            let deadline = Instant::now() + options.wait.unwrap_or_default();
-            let mut results = Vec::with_capacity(chosen.len());
-            for ids in chosen.chunks(BATCH_SIZE) {
-                let begun = shared.begin_all(kind, ids, options).await;
-                let (outcomes, watched): (Vec<_>, Vec<_>) = begun.into_iter().unzip();
-                let outcomes = ids.iter().cloned().zip(join_all(outcomes).await);
-                let ended = outcomes.map(|(id, outcome)| EntryResult { id, outcome });
-                results.extend(ended.zip(watched));
-            }
-            // All entries are moved first. Only then does the loop wait for verdicts.
-            for (result, watched) in &mut results {
-                if kind == JobKind::Redrive && !options.dry_run {
-                    shared.count_refused(result);
-                }
-                if let EntryOutcome::Moved {
-                    verdict,
-                    waits,
-                    seq,
-                    message_id,
-                } = &mut result.outcome
-                {
-                    let binding = &result.id.binding;
-                    if !shared.runtime.store.queue_ownership().sends(binding) {
-                        *verdict = options.wait.map(|_| RedriveVerdict::Queued);
-                        *waits = options
-                            .wait
-                            .map(|_| "the active replica sends it".to_owned());
-                        continue;
+        let deleting = async move {
+            let delete = async |id: EntryId| {
+                let outcome = match shared.dead_letter(&id).await {
+                    Ok(letter) => {
+                        let exists = letter.is_some();
+                        let begun = shared.begin_move(&id, DeadLetterAction::Delete { exists });
+                        begun.await.await
                     }
-                    *verdict = shared.verdict(binding, watched.take(), deadline).await;
-                    if let Some(RedriveVerdict::Queued | RedriveVerdict::Deferred) = verdict {
-                        let entry = EntryId::new(binding, *seq, *message_id);
-                        *waits = shared.find_view(&entry).await;
-                    }
-                }
-            }
-            let results = results.into_iter().map(|(result, _)| result);
-            let Selection::Ids(asked) = selection else {
-                return Ok(results.collect());
+                    Err(failure) => failure.into(),
+                };
+                EntryResult { id, outcome }
             };
-            // Return the results in the order of the given ids. An id that was given twice has one
-            // result.
-            let mut by_id: HashMap<_, _> =
-                results.map(|result| (result.id.clone(), result)).collect();
-            Ok(asked.iter().filter_map(|id| by_id.remove(id)).collect())
-        })
-        .await
+            Ok(join_all(ids.into_iter().map(delete)).await)
+        };
+        work.detached(count, deleting).await
+    }
+
+    async fn call_redrive(
+        &self,
+        redrive: Redrive,
+        observer: Option<Arc<dyn JobObserver>>,
+    ) -> Result<RedriveAnswer, ControlError> {
+        let shared = self.running()?;
+        shared.require_known(redrive.selection.filter())?;
+        let (work, ids) = (shared.clone(), redrive.selection.most_ids());
+        work.detached(ids, async move { shared.redrive(redrive, observer).await })
+            .await
     }
 }
 
 impl ControlShared {
-    /// The selected entries, the oldest first, without duplicates.
-    async fn select(self: &Arc<Self>, selection: &Selection) -> Result<Vec<EntryId>, StoreError> {
+    /// Without `observer`, the call waits for the end, however long that takes.
+    async fn redrive(
+        self: &Arc<Self>,
+        redrive: Redrive,
+        observer: Option<Arc<dyn JobObserver>>,
+    ) -> Result<RedriveAnswer, ControlError> {
+        let deadline = observer.as_ref().map(|_| Instant::now() + CALL_TIME);
+        let selected = until(deadline, self.select(&redrive.selection)).await;
+        let expression_failures = redrive.selection.take_expression_failures();
+        let Some(mut ids) = selected.transpose()?.filter(|it| it.len() <= MAX_PER_CALL) else {
+            let observer = observer.ok_or(ControlError::TooMany)?;
+            let (job, _) = RedriveWorker::start(self, redrive, RedriveReport::of_job(observer))?;
+            return Ok(RedriveAnswer::Job(Box::new(job)));
+        };
+        let named = Redrive {
+            selection: Selection::Ids(ids.clone()),
+            about: redrive.about,
+            options: redrive.options,
+        };
+        let report = RedriveReport::of_call();
+        let (job, mut end) = RedriveWorker::start(self, named, report.clone())?;
+        self.fail_expression(job.id, expression_failures);
+        let ended = match until(deadline, &mut end).await {
+            Some(ended) => ended,
+            None => match observer.and_then(|it| report.hand_over(self, job.id, it)) {
+                Some(job) => return Ok(RedriveAnswer::Job(Box::new(job))),
+                None => end.await,
+            },
+        };
+        self.forget_job(job.id);
+        let rest = match ended.map(|job| job.state) {
+            Ok(JobState::Failed(ControlError::Store(failure))) => failure.into(),
+            Ok(JobState::Cancelled) => EntryOutcome::Stopping,
+            _ => EntryOutcome::Unanswered,
+        };
+        if let Selection::Ids(asked) = redrive.selection {
+            ids = asked;
+        }
+        let (reported, mut watched) = report.take();
+        let mut by_id: HashMap<_, _> = (ids.iter().map(|id| (id.clone(), rest.clone()))).collect();
+        by_id.extend(reported.into_iter().map(|it| (it.id, it.outcome)));
+        let verdicts_until = redrive.options.wait.map(|wait| Instant::now() + wait);
+        let mut results = Vec::with_capacity(by_id.len());
+        // An id that was given twice has one result.
+        for (id, outcome) in ids.iter().filter_map(|id| by_id.remove_entry(id)) {
+            let mut result = EntryResult { id, outcome };
+            if let Some(deadline) = verdicts_until {
+                let watched = watched.remove(&result.id);
+                self.add_verdict(&mut result, watched, deadline).await;
+            }
+            results.push(result);
+        }
+        Ok(RedriveAnswer::Ended {
+            results,
+            expression_failures,
+        })
+    }
+
+    /// Waits for what becomes of an entry that has moved.
+    async fn add_verdict(
+        &self,
+        result: &mut EntryResult,
+        watched: Option<WatchReceiver>,
+        deadline: Instant,
+    ) {
+        let binding = &result.id.binding;
+        let EntryOutcome::Moved {
+            verdict,
+            waits,
+            seq,
+            message_id,
+        } = &mut result.outcome
+        else {
+            return;
+        };
+        if !self.runtime.store.queue_ownership().sends(binding) {
+            *verdict = Some(RedriveVerdict::Queued);
+            *waits = Some("the active replica sends it".into());
+            return;
+        }
+        *verdict = self.verdict(binding, watched, deadline).await;
+        if let Some(RedriveVerdict::Queued | RedriveVerdict::Deferred) = verdict {
+            let entry = EntryId::new(binding, *seq, *message_id);
+            *waits = self.find_view(&entry).await.map(Into::into);
+        }
+    }
+
+    /// The selected entries, the oldest first, without duplicates. It ends with the first one that is too many for a call.
+    pub(crate) async fn select(
+        self: &Arc<Self>,
+        selection: &Selection,
+    ) -> Result<Vec<EntryId>, StoreError> {
         let (filter, limit) = match selection {
             Selection::Ids(ids) => {
                 let mut ids = ids.clone();
@@ -177,6 +305,7 @@ impl ControlShared {
                 return Ok(ids);
             }
             Selection::Matching { filter, limit } => (filter, *limit),
+            Selection::All(filter) => (filter, MAX_PER_CALL + 1),
         };
         let mut scan = DeadLetterScan::new(
             ReadOrder::OldestFirst,
@@ -192,52 +321,6 @@ impl ControlShared {
             }
         }
         Ok(chosen)
-    }
-
-    /// Starts to change entries, in their order. Returns the future outcomes, and the watchers for
-    /// the verdicts if the caller wants to wait for them.
-    async fn begin_all(
-        self: &Arc<Self>,
-        kind: JobKind,
-        ids: &[EntryId],
-        options: RedriveOptions,
-    ) -> Vec<(BoxFuture<'static, EntryOutcome>, Option<WatchReceiver>)> {
-        let facts = async |id| {
-            let letter = self.dead_letter(id).await?;
-            Ok::<_, StoreError>(letter.map(|letter| MessageFacts::of(&letter.stored)))
-        };
-        let known = join_all(ids.iter().map(facts)).await;
-        let mut begun = Vec::with_capacity(ids.len());
-        for (id, facts) in ids.iter().zip(known) {
-            let change = match (kind, facts) {
-                (JobKind::Delete, Ok(facts)) => DeadLetterAction::Delete {
-                    exists: facts.is_some(),
-                },
-                // A list gives this tag to an entry that cannot be read.
-                (JobKind::Delete, Err(StoreError::Damaged { .. })) if id.tag == 0 => {
-                    DeadLetterAction::Delete { exists: true }
-                }
-                (JobKind::Redrive, Ok(facts)) if options.dry_run => {
-                    DeadLetterAction::DryRun { facts }
-                }
-                (JobKind::Redrive, Ok(facts)) => DeadLetterAction::redrive(self.new_id(), facts),
-                (_, Err(failure)) => {
-                    begun.push((ready(failure.into()).boxed(), None));
-                    continue;
-                }
-            };
-            // Start watching before the message moves, because its binding may be faster than this
-            // task.
-            let binding = self.runtime.topology.binding(&id.binding);
-            let watched = match (&change, binding.filter(|_| options.wait.is_some())) {
-                (DeadLetterAction::Redrive { message_id, .. }, Some(binding)) => {
-                    Some(binding.watch(*message_id))
-                }
-                _ => None,
-            };
-            begun.push((self.begin_move(id, change).await, watched));
-        }
-        begun
     }
 
     /// Counts an entry that a redrive did not move. An entry that moved is counted where it moves.
@@ -265,7 +348,25 @@ impl ControlShared {
             () = self.runtime.stopping.cancelled() => None,
             () = tokio::time::sleep_until(deadline) => None,
         };
-        let verdict = result.map(|result| RedriveVerdict::of(binding, result));
+        let mut verdict = result.map(|result| RedriveVerdict::of(binding, result));
+        if let Some(RedriveVerdict::Refused {
+            dead_letter,
+            reason_string,
+            ..
+        }) = &mut verdict
+        {
+            // If the store fails, the verdict still has its reason.
+            let letter = self.dead_letter(dead_letter).await.ok().flatten();
+            *reason_string = letter.and_then(|it| it.info.reason_string).map(Into::into);
+        }
         Some(verdict.unwrap_or(RedriveVerdict::Queued))
+    }
+}
+
+/// Waits for `work`; `None` if the deadline comes first.
+async fn until<T>(deadline: Option<Instant>, work: impl Future<Output = T>) -> Option<T> {
+    match deadline {
+        Some(deadline) => timeout_at(deadline, work).await.ok(),
+        None => Some(work.await),
     }
 }

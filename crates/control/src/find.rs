@@ -4,8 +4,10 @@
 //! has room for both, so that many waiting messages never hide a delivered one.
 
 mod content;
+mod content_filter;
 mod cursor;
 mod location;
+mod parts;
 mod peers;
 mod steps;
 mod topics;
@@ -23,11 +25,14 @@ use bridge_runtime::{Condition, ConditionType, Severity};
 use bridge_trail::{PayloadDigest, TrailGap, TrailQuery};
 use tokio::time::{Instant, timeout};
 
+pub use self::content::ArchiveSearch;
 pub(crate) use self::content::selects_original;
-pub use self::content::{ArchiveSearch, ContentFilter};
+pub use self::content_filter::ContentFilter;
+pub(crate) use self::content_filter::SplitOriginal;
 pub use self::cursor::{FindCursor, InvalidCursor};
 use self::cursor::{LateRecords, SearchProgress, StorePosition, WaitingPosition};
 pub use self::location::{MessageLocation, MessageState, UnknownState};
+pub(crate) use self::parts::StepSubject;
 pub use self::steps::{FOR_EVER, SingleTrial, StepPreview};
 pub use self::topics::{SilentTopics, TopicActivity};
 use self::trail::TrailState;
@@ -58,6 +63,8 @@ pub struct MessageFilter {
     pub entries: Vec<EntryId>,
     /// Filters by what a message says.
     pub content: ContentFilter,
+    /// Whether to return [`FoundMessage::stored`]. A page then ends early if the messages are large.
+    pub with_payloads: bool,
 }
 
 /// One message at one binding.
@@ -91,6 +98,8 @@ pub struct FoundMessage {
     pub digest: Option<PayloadDigest>,
     /// Where the message is.
     pub place: MessageLocation,
+    /// The whole message, if it waits or is a dead letter, and the filter asks for payloads.
+    pub stored: Option<Arc<StoredMessage>>,
 }
 
 /// A page of search results: first the waiting messages, in their order, then the messages that
@@ -138,6 +147,14 @@ pub(crate) fn facts_of(entry: &StoredEntry) -> EntryFacts<'_> {
         entry.dead_letter.as_ref(),
         entry.message.as_ref().ok().map(|it| it.id),
     )
+}
+
+impl FoundMessage {
+    /// Adds the whole message, if `filter` asks for it.
+    fn with_payload(mut self, filter: &MessageFilter, stored: &Arc<StoredMessage>) -> Self {
+        self.stored = filter.with_payloads.then(|| stored.clone());
+        self
+    }
 }
 
 impl MessageFilter {
@@ -250,6 +267,22 @@ impl Control {
         }
     }
 
+    /// One page of the waiting messages and the dead letters. The trail is not read.
+    pub(crate) async fn locate_stored(
+        &self,
+        filter: &MessageFilter,
+        limit: usize,
+        cursor: Option<&FindCursor>,
+    ) -> Result<FoundPage, ControlError> {
+        let from = FindCursor {
+            left: SearchProgress::End,
+            ..cursor.cloned().unwrap_or_default()
+        };
+        let mut page = self.locate(filter, limit, Some(&from)).await?;
+        page.next.take_if(|it| it.waiting == SearchProgress::End);
+        Ok(page)
+    }
+
     async fn page(
         &self,
         filter: &MessageFilter,
@@ -340,12 +373,17 @@ impl<T: Clone> SearchBatch<T> {
         }
     }
 
-    /// How many of the messages fit into a page with their topics.
+    /// How many of the messages fit into a page with their topics and payloads. The first one always does.
     fn fitting(&self) -> usize {
         let mut bytes = 0;
         let fitting = self.found.iter().take_while(|(found, _)| {
+            let is_first = bytes == 0;
             bytes += found.topic.as_str().len();
-            bytes <= MAX_TOPIC_BYTES
+            bytes += found
+                .stored
+                .as_ref()
+                .map_or(0, |it| it.message.payload.len());
+            is_first || bytes <= MAX_TOPIC_BYTES
         });
         fitting.count()
     }
@@ -366,7 +404,7 @@ impl<T: Clone> SearchBatch<T> {
 
 /// Why a search leaves out the shared store or the trail.
 #[derive(Debug, thiserror::Error)]
-enum SearchGap {
+pub(crate) enum SearchGap {
     #[error(transparent)]
     Store(StoreError),
     #[error("the database does not answer")]
@@ -452,9 +490,11 @@ impl ControlShared {
             && which
                 .digest
                 .is_none_or(|digest| digest == PayloadDigest::of(&message.payload))
-            && filter
-                .content
-                .matches(message, which.clock.arrival(stored.id, stored.received))
+            && filter.content.matches_stored(
+                binding,
+                stored,
+                which.clock.arrival(stored.id, stored.received),
+            )
     }
 
     /// A waiting message as a search shows it.
@@ -486,6 +526,25 @@ impl ControlShared {
             size: stored.message.payload.len() as u64,
             digest: (stored.stage.is_ready()).then(|| PayloadDigest::of(&stored.message.payload)),
             place,
+            stored: None,
+        }
+    }
+
+    /// All messages with one of these ids, and those that were made from them.
+    pub(crate) async fn all_with_ids(
+        self: &Arc<Self>,
+        ids: &[MessageId],
+    ) -> Result<Vec<FoundMessage>, ControlError> {
+        let (control, mut by_id) = (Control::of(self), MessageFilter::default());
+        by_id.which.ids = ids.to_vec();
+        let (mut all, mut cursor) = (Vec::new(), None);
+        loop {
+            let page = control.locate(&by_id, 1_000, cursor.as_ref()).await?;
+            all.extend(page.messages);
+            cursor = page.next;
+            if cursor.is_none() {
+                return Ok(all);
+            }
         }
     }
 
@@ -643,6 +702,7 @@ impl ControlShared {
                         obstacle,
                     };
                     let message = self.found(key, &stored, sent_to, place);
+                    let message = message.with_payload(filter, &stored);
                     found.push((message, WaitingPosition::Memory(key.clone(), stored.id)));
                 }
             }
@@ -667,7 +727,8 @@ impl ControlShared {
         }
         let (id, ahead) = (reached.id.clone(), Some(reached.before()));
         let place = self.location_of(stored_entry, id, ahead, obstacle.cloned());
-        Ok(Some(self.found(key, &stored, sent_to, place)))
+        let found = self.found(key, &stored, sent_to, place);
+        Ok(Some(found.with_payload(filter, &stored)))
     }
 
     /// Where an entry of the store is. `ahead` is the number of entries before it.

@@ -1,6 +1,7 @@
-//! Redriving or deleting any number of dead letters, at a pace that leaves room for live traffic.
+//! Jobs: work on any number of messages that reports its progress, and can be cancelled. A job redrives, resends,
+//! deletes or exports.
 //!
-//! A job handles only dead letters that existed when it began, so a message that is refused again
+//! A redrive leaves room for live traffic. It handles only dead letters that existed when it began, so a message that is refused again
 //! is not redriven again. The bindings take turns. Each begins with its oldest entry, and none
 //! holds up another. The job keeps only a few numbers of each binding in memory, moves a few
 //! entries at a time, and after each turn rests as long as the turn has taken.
@@ -18,30 +19,35 @@
 //! [resend](Control::resend) continues.
 
 mod delete;
+mod export;
 mod outcomes;
+mod redrive;
 mod resend;
 mod stall_timer;
-mod worker;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::sync::Arc;
 
-use bridge_core::{BindingKey, BoxFuture, MessageId, Timestamp};
+use bridge_core::{BindingKey, BoxFuture, MessageId, StoreError, Timestamp};
 use parking_lot::MutexGuard;
+use tokio::task::{JoinError, JoinHandle};
 use tokio_util::sync::CancellationToken;
 
 pub use self::delete::{DeleteRole, DeletedCounts, Deletion, PartResults, PartRunner};
+pub use self::export::{Export, ExportFormat, MessageExport};
 pub use self::outcomes::JobOutcomes;
+pub(crate) use self::redrive::{RedriveReport, RedriveWorker};
 pub use self::resend::{InterruptedResend, Resend};
-use self::worker::JobWorker;
-use crate::{
-    Control, ControlError, ControlShared, DeadLetterFilter, EntryOutcome, EntryResult, JobKind,
-};
+use crate::{Control, ControlError, ControlShared, EntryOutcome, EntryResult};
 
 /// How many jobs may run at a time, and how many are remembered.
 const MAX_RUNNING: usize = 4;
 const MAX_REMEMBERED: usize = 100;
+/// No call begins a redrive while this many run. Such a redrive may become a job without a further check.
+const MAX_WITH_CALLS: usize = 100;
+/// The most notes of a job.
+const MAX_NOTES: usize = 100;
 
 /// The names in [`JobStatus::failed`] that count no messages. Each is a reason why the job may have missed some.
 pub const JOB_WARNINGS: [&str; 3] = ["gaps", "resend_running", "unknown_keys"];
@@ -52,8 +58,18 @@ pub type JobId = MessageId;
 /// What a job does.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum JobTask {
-    /// It handles the dead letters that match the filter.
-    DeadLetters(JobKind, DeadLetterFilter),
+    /// It puts dead letters back into their queues.
+    Redrive {
+        /// The selected dead letters, in words.
+        about: String,
+        /// Whether the job only counts what it would do.
+        dry_run: bool,
+    },
+    /// It writes messages with their payloads to its client.
+    Export {
+        /// The selected messages, in words.
+        about: String,
+    },
     /// It deletes messages from queues, dead letters and the archive.
     Delete {
         /// The selected messages, in words.
@@ -107,6 +123,18 @@ pub enum JobState {
 }
 
 impl JobState {
+    /// The state of a job whose thread has ended.
+    fn of_thread(ended: Result<Result<(), ControlError>, JoinError>) -> Self {
+        match ended {
+            Ok(Ok(())) => Self::Done,
+            Ok(Err(ControlError::Stopping | ControlError::Store(StoreError::Closed))) => {
+                Self::Cancelled
+            }
+            Ok(Err(failure)) => Self::Failed(failure),
+            Err(panic) => Self::Failed(ControlError::Failed(panic.to_string())),
+        }
+    }
+
     /// The name of the state. See also [`JobStatus::state_name`].
     pub const fn as_str(&self) -> &'static str {
         match self {
@@ -157,7 +185,7 @@ pub struct JobStatus {
     pub looked_at: u64,
     /// How many of these match its filter.
     pub matched: u64,
-    /// How many of these it has moved, deleted or resent.
+    /// How many of these it has moved, deleted or resent. An export counts its rows.
     pub done: u64,
     /// The entries that failed, counted by outcome, with the same names as the results of single
     /// entries. `unanswered` counts entries for which a cancelled job did not wait any longer.
@@ -174,6 +202,8 @@ pub struct JobStatus {
     pub started: Timestamp,
     /// When it ended.
     pub ended: Option<Timestamp>,
+    /// Whether it is a redrive whose call still waits for it. No list has it then.
+    has_call: bool,
 }
 
 /// The remembered jobs, the newest last, each with the token that cancels it.
@@ -197,6 +227,7 @@ impl JobStatus {
             held_up: BTreeMap::new(),
             started: id.created_at(),
             ended: None,
+            has_call: false,
         }
     }
 
@@ -204,7 +235,9 @@ impl JobStatus {
     pub fn state_name(&self) -> &'static str {
         let is_dry_run = matches!(
             self.task,
-            JobTask::Delete { dry_run: true, .. } | JobTask::Resend { dry_run: true, .. }
+            JobTask::Redrive { dry_run: true, .. }
+                | JobTask::Delete { dry_run: true, .. }
+                | JobTask::Resend { dry_run: true, .. }
         );
         if self.state == JobState::Done && !self.failed.is_empty() && !is_dry_run {
             return "incomplete";
@@ -244,12 +277,18 @@ impl ControlShared {
         if (running.clone()).any(|(other, _)| other.task.conflicts_with(&job.task)) {
             return Err(ControlError::DeleteConflict);
         }
-        if running.clone().count() >= MAX_RUNNING || running.any(|(other, _)| other.id == job.id) {
+        let is_full = if job.has_call {
+            running.clone().count() >= MAX_WITH_CALLS
+        } else {
+            running.clone().filter(|(other, _)| !other.has_call).count() >= MAX_RUNNING
+        };
+        if is_full || running.any(|(other, _)| other.id == job.id) {
             return Err(ControlError::Busy);
         }
         // A resend may return from another replica.
         jobs.retain(|(other, _)| other.id != job.id);
         if jobs.len() >= MAX_REMEMBERED
+            && !job.has_call
             && let Some(oldest) = jobs.iter().position(|job| !is_running(job))
         {
             jobs.remove(oldest);
@@ -259,16 +298,16 @@ impl ControlShared {
         Ok(cancelled)
     }
 
-    /// Does the work of a job of the list. The job also ends if the work panics.
+    /// Does the work of a job of the list. The job also ends if the work panics. The handle gives its last state.
     fn run_job(
         self: &Arc<Self>,
         mut job: JobStatus,
         observer: Arc<dyn JobObserver>,
         work: impl Future<Output = JobState> + Send + 'static,
-    ) {
+    ) -> JoinHandle<JobStatus> {
         let shared = self.clone();
         let work: BoxFuture<'static, _> = Box::pin(work);
-        let ending: BoxFuture<'static, ()> = Box::pin(async move {
+        let ending: BoxFuture<'static, _> = Box::pin(async move {
             let state = tokio::spawn(work).await.unwrap_or_else(|failure| {
                 JobState::Failed(ControlError::Failed(failure.to_string()))
             });
@@ -279,8 +318,47 @@ impl ControlShared {
                 job = listed.clone();
             });
             observer.ended(&job);
+            job
         });
-        self.runtime.tasks.spawn(ending);
+        self.runtime.tasks.spawn(ending)
+    }
+
+    /// Lists a redrive whose call no longer waits for it.
+    fn list_job(&self, id: JobId) -> Option<JobStatus> {
+        let mut listed = None;
+        self.change_job(id, |job| {
+            job.has_call = false;
+            listed = Some(job.clone());
+        });
+        listed
+    }
+
+    /// Removes a job that no client knows.
+    pub(crate) fn forget_job(&self, id: JobId) {
+        self.jobs().retain(|(job, _)| job.id != id);
+    }
+
+    /// Adds a note to a job, unless the job has it.
+    fn note_job(&self, id: JobId, note: String) {
+        self.change_job(id, |job| {
+            if job.notes.len() < MAX_NOTES && !job.notes.contains(&note) {
+                job.notes.push(note);
+            }
+        });
+    }
+
+    /// Reports what a job has left out, and why. A `count` of 0 reports nothing.
+    fn fail_job(&self, id: JobId, outcome: &'static str, count: u64, why: &str) {
+        if count > 0 {
+            self.change_job(id, |job| *job.failed.entry(outcome).or_default() += count);
+            self.note_job(id, format!("{outcome}: {why}"));
+        }
+    }
+
+    /// Reports the dead letters that a redrive leaves out, because its expression has failed on them.
+    pub(crate) fn fail_expression(&self, id: JobId, count: u64) {
+        let why = "the expression fails on some dead letters, which stay; `find` with the same selection says why";
+        self.fail_job(id, "expression_failed", count, why);
     }
 
     /// Reports that nothing moves at a binding. A binding that was already held up keeps its first time.
@@ -310,53 +388,6 @@ impl ControlShared {
 }
 
 impl Control {
-    /// Starts a job for everything that `filter` matches, and returns its state.
-    ///
-    /// # Errors
-    ///
-    /// Returns [`ControlError::Busy`] if no further job may run, [`ControlError::NoSuchBinding`] if the
-    /// filter names an unknown route or binding, or [`ControlError::Stopping`] if the bridge is stopping.
-    pub fn start_job(
-        &self,
-        kind: JobKind,
-        filter: DeadLetterFilter,
-    ) -> Result<JobStatus, ControlError> {
-        self.start_observed_job(kind, filter, Arc::new(()))
-    }
-
-    /// Starts a job like [`Control::start_job`]. `observer` receives its reports.
-    ///
-    /// # Errors
-    ///
-    /// The errors of [`Control::start_job`].
-    pub fn start_observed_job(
-        &self,
-        kind: JobKind,
-        filter: DeadLetterFilter,
-        observer: Arc<dyn JobObserver>,
-    ) -> Result<JobStatus, ControlError> {
-        let shared = self.running()?;
-        shared.require_known(&filter)?;
-        let usage = |key| shared.runtime.store.usage(&key).dead_letters.entries;
-        let task = JobTask::DeadLetters(kind, filter.clone());
-        let job = JobStatus {
-            among: shared.known_bindings(&filter).into_iter().map(usage).sum(),
-            ..JobStatus::new(shared.new_id(), task)
-        };
-        let cancelled = shared.add_job(&job)?;
-        let worker = JobWorker {
-            shared: shared.clone(),
-            id: job.id,
-            kind,
-            filter,
-            cancelled,
-            observer: observer.clone(),
-            turn: tokio::sync::Mutex::default(),
-        };
-        shared.run_job(job.clone(), observer, worker.run());
-        Ok(job)
-    }
-
     /// Sets the name under which other replicas report the resends of this one. Only the first call has an effect.
     pub fn name_replica(&self, name: &str) {
         if let Ok(shared) = self.running() {
@@ -372,7 +403,8 @@ impl Control {
     pub fn jobs(&self) -> Result<Vec<JobStatus>, ControlError> {
         let shared = self.running()?;
         let jobs = shared.jobs();
-        Ok(jobs.iter().rev().map(|(job, _)| job.clone()).collect())
+        let listed = jobs.iter().rev().filter(|(job, _)| !job.has_call);
+        Ok(listed.map(|(job, _)| job.clone()).collect())
     }
 
     /// The state of one job; `None` if it is not remembered, for example after a restart.

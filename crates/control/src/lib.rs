@@ -32,14 +32,14 @@ use bridge_core::{
 };
 use bridge_runtime::operator::{RuntimeHandle, TooManyTaps};
 use bridge_runtime::{TapFilter, TapReceiver};
-use bridge_trail::Trail;
+use bridge_trail::{Trail, TrailQuery};
 use futures_util::future::try_join_all;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 pub use bridge_core::{EntryId, InvalidEntryId};
 
-pub use self::change::{JobKind, MAX_PER_CALL, RedriveOptions, Selection};
+pub use self::change::{MAX_PER_CALL, Redrive, RedriveAnswer, RedriveOptions, Selection};
 pub use self::dead_letter::{DeadLetter, DeadLetterSummary};
 pub use self::export::{DeadLetterExport, Exported};
 pub use self::filter::{DeadLetterFilter, DeadLetterSearch};
@@ -54,8 +54,9 @@ pub use self::import::{DeadLetterImport, Importer};
 pub use self::inject::{InjectReport, InjectTarget};
 use self::job::JobTable;
 pub use self::job::{
-    DeleteRole, DeletedCounts, Deletion, InterruptedResend, JOB_WARNINGS, JobId, JobObserver,
-    JobOutcomes, JobStall, JobState, JobStatus, JobTask, PartResults, PartRunner, Resend,
+    DeleteRole, DeletedCounts, Deletion, Export, ExportFormat, InterruptedResend, JOB_WARNINGS,
+    JobId, JobObserver, JobOutcomes, JobStall, JobState, JobStatus, JobTask, MessageExport,
+    PartResults, PartRunner, Resend,
 };
 pub use self::list::{ListCursor, ListPage, MatchCount};
 use self::moves::MoveTracker;
@@ -68,11 +69,19 @@ const MAX_TOPIC_BYTES: usize = 1 << 20;
 /// How many test messages may be unsettled.
 const MAX_INJECTED: usize = 64;
 
-/// Compiles an expression of a search into a step that passes the matching messages.
-pub trait CompileFilter: Send + Sync + std::fmt::Debug {
+/// Compiles the jq expressions of calls.
+pub trait CompileExpression: Send + Sync + std::fmt::Debug {
+    /// A step that passes the messages for which the expression is true.
+    ///
     /// # Errors
     /// The expression is invalid.
-    fn compile(&self, expression: &str) -> Result<Arc<dyn Step>, InvalidStep>;
+    fn filter(&self, expression: &str) -> Result<Arc<dyn Step>, InvalidStep>;
+
+    /// A step that replaces a payload with the list of all outputs of the expression.
+    ///
+    /// # Errors
+    /// The expression is invalid.
+    fn outputs(&self, expression: &str) -> Result<Arc<dyn Step>, InvalidStep>;
 }
 
 /// Owns the state of all calls to one runtime. It keeps the store open until it is dropped.
@@ -85,7 +94,7 @@ pub struct Controller(Arc<ControlShared>);
 pub struct Control {
     /// Weak, so that a caller that still holds a `Control` does not keep the store open.
     shared: Weak<ControlShared>,
-    compile_filter: Option<Arc<dyn CompileFilter>>,
+    compiler: Option<Arc<dyn CompileExpression>>,
 }
 
 /// Why a whole call failed. Errors that concern single entries are in the results.
@@ -98,13 +107,8 @@ pub enum ControlError {
     #[error("the store cannot be read")]
     Store(#[from] StoreError),
     /// The call selects more entries than one call may.
-    #[error("{asked} dead letters are too many for one call, which takes {most}; use a job")]
-    TooMany {
-        /// How many entries the call selects.
-        asked: usize,
-        /// How many one call may select.
-        most: usize,
-    },
+    #[error("one call takes at most {MAX_PER_CALL} dead letters; use a job")]
+    TooMany,
     /// No route of the configuration uses such a session.
     #[error("no route uses a session with this name")]
     NoSuchSession,
@@ -112,7 +116,7 @@ pub enum ControlError {
     #[error("there is no such route")]
     NoSuchRoute,
     /// The configuration has no such binding.
-    #[error("there is no such binding; `mqtt-bridge status` lists them")]
+    #[error("there is no such binding; `mqtt-bridge status` lists the routes and their bindings")]
     NoSuchBinding,
     /// The queue is not one of messages.
     #[error("this queue has the state of steps, and no messages; put the steps back, or delete it")]
@@ -152,7 +156,7 @@ pub enum ControlError {
     #[error("the store fails now; see the log")]
     StoreFails,
     /// Other running calls have selected as many entries as fit into memory.
-    #[error("too many redrives and deletes are running; try again later")]
+    #[error("too many jobs or redrives are running; try again later")]
     Busy,
     /// Only one import can run at a time.
     #[error("another import is running; try again when it has ended")]
@@ -198,7 +202,7 @@ pub enum ControlError {
 #[derive(Debug)]
 struct ControlShared {
     runtime: Arc<RuntimeHandle>,
-    compile_filter: OnceLock<Arc<dyn CompileFilter>>,
+    compiler: OnceLock<Arc<dyn CompileExpression>>,
     /// Reads the messages of all replicas, if they share their queue.
     peers: OnceLock<Arc<dyn PeerQueues>>,
     /// The name of this replica.
@@ -223,7 +227,7 @@ impl Controller {
     pub fn new(runtime: Arc<RuntimeHandle>) -> Self {
         Self(Arc::new(ControlShared {
             runtime,
-            compile_filter: OnceLock::new(),
+            compiler: OnceLock::new(),
             peers: OnceLock::new(),
             replica: OnceLock::new(),
             moves: Mutex::default(),
@@ -237,9 +241,9 @@ impl Controller {
         }))
     }
 
-    /// Lets searches use expressions. Only the first call counts.
-    pub fn with_filters(self, compile: Arc<dyn CompileFilter>) -> Self {
-        self.0.compile_filter.get_or_init(|| compile);
+    /// Lets searches and exports use expressions. Only the first call counts.
+    pub fn with_expressions(self, compile: Arc<dyn CompileExpression>) -> Self {
+        self.0.compiler.get_or_init(|| compile);
         self
     }
 
@@ -284,7 +288,10 @@ impl ControlShared {
     }
 
     /// Checks that the route and the binding of `filter` are in the configuration or in the store.
-    fn require_known(&self, filter: &DeadLetterFilter) -> Result<(), ControlError> {
+    fn require_known(&self, filter: Option<&DeadLetterFilter>) -> Result<(), ControlError> {
+        let Some(filter) = filter else {
+            return Ok(());
+        };
         let (topology, stored) = (
             self.runtime.topology.current(),
             self.runtime.store.bindings(),
@@ -340,10 +347,7 @@ impl ControlShared {
         work: impl Future<Output = Result<T, ControlError>> + Send + 'static,
     ) -> Result<T, ControlError> {
         if asked > MAX_PER_CALL {
-            return Err(ControlError::TooMany {
-                asked,
-                most: MAX_PER_CALL,
-            });
+            return Err(ControlError::TooMany);
         }
         let share = u32::try_from(asked).unwrap_or(u32::MAX);
         let share = self.selection_permits.clone().try_acquire_many_owned(share);
@@ -386,7 +390,7 @@ impl Control {
     fn of(shared: &Arc<ControlShared>) -> Self {
         Self {
             shared: Arc::downgrade(shared),
-            compile_filter: shared.compile_filter.get().cloned(),
+            compiler: shared.compiler.get().cloned(),
         }
     }
 
@@ -394,11 +398,54 @@ impl Control {
     ///
     /// # Errors
     ///
-    /// The expression is invalid, or the controller has no [filters](Controller::with_filters).
+    /// The expression is invalid, or the controller has no [expressions](Controller::with_expressions).
     pub fn compile_filter(&self, expression: &str) -> Result<Arc<dyn Step>, InvalidStep> {
+        self.compiler()?.filter(expression)
+    }
+
+    /// The columns of an [`Export`]. Each output of the expression is an object, and becomes a row.
+    ///
+    /// # Errors
+    ///
+    /// As for [`Self::compile_filter`].
+    pub fn compile_columns(&self, expression: &str) -> Result<Arc<dyn Step>, InvalidStep> {
+        self.compiler()?.outputs(expression)
+    }
+
+    fn compiler(&self) -> Result<&dyn CompileExpression, InvalidStep> {
         let missing = || InvalidStep::new("this program has no expressions", "");
-        let compiler = self.compile_filter.as_ref().ok_or_else(missing)?;
-        compiler.compile(expression)
+        self.compiler.as_deref().ok_or_else(missing)
+    }
+
+    /// Checks that a route and a binding of `query` exist: in the configuration, in the store, or in the trail (I41).
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::NoSuchBinding`] if they do not, or [`ControlError::Stopping`].
+    pub async fn require_binding(&self, query: &TrailQuery) -> Result<(), ControlError> {
+        let shared = self.running()?;
+        let (route, binding) = (query.route.clone(), query.binding.clone());
+        let named = DeadLetterFilter {
+            route: route.clone(),
+            binding: binding.clone(),
+            ..DeadLetterFilter::default()
+        };
+        if shared.require_known(Some(&named)).is_ok() {
+            return Ok(());
+        }
+        let named = TrailQuery {
+            route,
+            binding,
+            ..TrailQuery::default()
+        };
+        // If the trail cannot say it now, the name may be right.
+        let is_flushed = shared.flush_trail().await;
+        let found = shared.search_trail(named, 1).await;
+        let is_absent = found.is_ok_and(|it| it.records.is_empty() && it.next.is_none());
+        if is_absent && (is_flushed || shared.runtime.trail.is_off()) {
+            return Err(ControlError::NoSuchBinding);
+        }
+        Ok(())
     }
 
     /// One complete dead letter; `None` if there is none with this id.

@@ -27,7 +27,7 @@ pub enum EntryOutcome {
         verdict: Option<RedriveVerdict>,
         /// Where the message waits, in words, if the caller waited and the message has not settled
         /// yet.
-        waits: Option<String>,
+        waits: Option<Box<str>>,
     },
     /// A redrive would move the entry. Nothing was changed.
     WouldMove,
@@ -78,6 +78,8 @@ pub enum RedriveVerdict {
     Refused {
         /// The reason.
         reason: Reason,
+        /// The text of the server, or the error of the step.
+        reason_string: Option<Box<str>>,
         /// The id of the dead letter.
         dead_letter: EntryId,
     },
@@ -170,6 +172,7 @@ impl RedriveVerdict {
             },
             WatchResult::Dead(seq, message, reason) => Self::Refused {
                 reason,
+                reason_string: None,
                 dead_letter: EntryId::new(binding, seq, message),
             },
         }

@@ -65,6 +65,30 @@ pub fn escape_json(json: &str) -> String {
     out + rest
 }
 
+/// A text of other people as a cell of CSV: escaped, and never a formula for a spreadsheet.
+///
+/// A formula gets an apostrophe before it. So does a text that begins with an apostrophe, so that a
+/// program can always remove the first one. In many countries a spreadsheet begins a new cell after
+/// a semicolon, also within quotes, so a semicolon before a formula is escaped.
+pub fn csv_cell(text: &str) -> String {
+    let is_formula = |cell: &str| {
+        let cell = cell.trim_start_matches(|c: char| c.is_whitespace() || c == '"');
+        cell.starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠'])
+    };
+    let text = escape(text);
+    let mut cell = String::with_capacity(text.len());
+    for (index, part) in text.split(';').enumerate() {
+        cell.push_str(match index {
+            0 if is_formula(part) || part.starts_with('\'') => "'",
+            0 => "",
+            _ if is_formula(part) => r"\u{3b}",
+            _ => ";",
+        });
+        cell.push_str(part);
+    }
+    cell
+}
+
 /// Appends each byte of `c` as `%XX` (RFC 3986 §2.1).
 pub fn push_percent_encoded(text: &mut String, c: char) {
     for byte in c.encode_utf8(&mut [0; 4]).bytes() {
@@ -92,6 +116,27 @@ pub fn replace_quotation(text: &mut String, replacement: &str) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_cell_is_never_a_formula() {
+        for (text, cell) in [
+            ("a/b=1;c-d", "a/b=1;c-d"),
+            ("=1*7", "'=1*7"),
+            ("+1", "'+1"),
+            ("-1", "'-1"),
+            ("@SUM(A1)", "'@SUM(A1)"),
+            ("＝1*7", "'＝1*7"),
+            ("  =1*7", "'  =1*7"),
+            ("'a", "''a"),
+            ("\t=1*7", r"\t=1*7"),
+            ("\r=1*7", r"\r=1*7"),
+            ("a\n=1*7", r"a\n=1*7"),
+            ("\u{feff}=1*7", r"\u{feff}=1*7"),
+            ("a;=1*7; \"-2", r#"a\u{3b}=1*7\u{3b} "-2"#),
+        ] {
+            assert_eq!(csv_cell(text), cell);
+        }
+    }
 
     #[test]
     fn shown_text_cannot_control_a_terminal() {

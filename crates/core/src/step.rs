@@ -55,6 +55,12 @@ pub trait Step: Send + Sync + fmt::Debug {
         false
     }
 
+    /// Whether it only makes JSON of another format, and needs no state for that. A search, an export and a delete
+    /// then run it on the originals in the archive.
+    fn decodes(&self) -> bool {
+        false
+    }
+
     /// Whether it may correct a result, by emitting another one with the same time. The results of such a step
     /// are sent only when its state is on disk, so that a crash takes back nothing that a destination has got.
     fn revises_results(&self) -> bool {

@@ -1,14 +1,12 @@
 // "Send again" for dead letters, which chooses between a redrive and a resend, and the dialog that redrives
 // or deletes them. It asks for confirmation, and then shows the result for each of them.
 
-import { Problem, get, post } from './api.js';
+import { Problem, follow, get, post } from './api.js';
 import { announce, field, find, h, nodes, pill, say, select, table } from './dom.js';
 import { local, localTimes, many, number, visible, words } from './format.js';
 import { groups, nameOf } from './model.js';
 import { askResend, resultOf } from './resend.js';
 
-/** More dead letters than this become a job, and the page does not wait for them. */
-const AT_ONCE = 1000;
 /** Only this many results are listed one by one. */
 const LISTED = 200;
 const WAITS = [
@@ -27,7 +25,6 @@ const OUTCOMES = {
 	dropped: ['bad', 'dropped', 'a step or a policy of the configuration has dropped it'],
 	queued: ['busy', 'queued', 'at the end of its queue; it is sent in its turn'],
 	moved: ['busy', 'queued', 'at the end of its queue; it is sent in its turn'],
-	deleted: ['calm', 'deleted', 'it cannot be restored'],
 	not_found: ['warn', 'not found', 'it has already been redriven or deleted'],
 	already_redriven: ['warn', 'already redriven', 'another redrive has already moved it'],
 	binding_not_found: ['bad', 'binding not found', 'the configuration has no such binding; the dead letter stays'],
@@ -155,7 +152,7 @@ export function ask(what, meant, { why, instead } = {}) {
 			said.hidden = false;
 			say(said, seconds > 0 ? `Started. Waiting up to ${seconds} s for the results …` : 'Started …');
 			try {
-				const node = await carryOut(what, meant, seconds, close);
+				const node = await (what === 'redrive' ? redriveNow(meant, seconds, close) : deleteNow(meant, dialog, said));
 				done = true;
 				if (!dialog.isConnected) return;
 				dialog.replaceChildren(...node);
@@ -193,7 +190,7 @@ function question(what, meant, close, { why, instead }) {
 	const count = countOf(meant);
 	const text = `${meant.exact === false ? 'at least ' : ''}${many(count, 'dead letter')}`;
 	const title = h('h2', { id: 'ask-title' }, `${redrives ? 'Redrive' : 'Delete'} ${text}?`);
-	const wait = redrives && asJob(meant) === false && select('wait', WAITS, '10');
+	const wait = redrives && select('wait', WAITS, '10');
 	const sure = !redrives && h('input', { type: 'checkbox', id: 'ask-sure', required: true });
 	const said = h('p', { class: 'notice', role: 'status', hidden: true });
 	const act = h('button', { class: redrives ? 'main' : 'danger' }, redrives ? 'Redrive' : 'Delete for good');
@@ -222,7 +219,6 @@ function question(what, meant, close, { why, instead }) {
 			),
 		wait && field('Wait for the results', wait),
 		sure && h('p', { class: 'check' }, sure, h('label', { for: 'ask-sure' }, `Yes, delete ${text} for good`)),
-		asJob(meant) && h('p', { class: 'hint' }, 'This runs as a job, which continues when you close this page.'),
 		said,
 		h('div', { class: 'buttons' }, cancel, act),
 	);
@@ -231,8 +227,6 @@ function question(what, meant, close, { why, instead }) {
 
 /** @param {LetterSelection} meant */
 const countOf = (meant) => meant.ids?.length ?? meant.total ?? 0;
-/** @param {LetterSelection} meant */
-const asJob = (meant) => meant.filter !== undefined && (meant.exact === false || countOf(meant) > AT_ONCE);
 
 /**
  * Shows which dead letters are meant: the topics of a selection, or the conditions of a filter.
@@ -273,21 +267,40 @@ function which(meant) {
 }
 
 /**
- * @param {LetterAction} what
  * @param {LetterSelection} meant
  * @param {number} seconds
  * @param {() => void} close
  */
-async function carryOut(what, meant, seconds, close) {
-	const { ids, filter } = meant;
-	/** @type {RedriveRequest} */
-	const body = asJob(meant) ? { filter, job: true } : ids ? { ids } : { filter, limit: AT_ONCE };
-	const [wait, within] = [seconds > 0 ? String(seconds) : undefined, seconds + 60];
-	const answer =
-		what === 'redrive'
-			? await post('/api/v1/dead-letters/redrive', { query: { wait }, body, within })
-			: await post('/api/v1/dead-letters/delete', { body, within });
-	return 'results' in answer ? results(what, answer.results, meant, close) : jobStarted(close);
+async function redriveNow(meant, seconds, close) {
+	const answer = await post('/api/v1/dead-letters/redrive', {
+		query: { wait: seconds > 0 ? String(seconds) : undefined },
+		body: meant.ids ? { ids: meant.ids } : { filter: meant.filter },
+		within: seconds + 60,
+	});
+	return 'results' in answer ? results(answer.results, meant, close) : jobStarted(close);
+}
+
+/**
+ * @param {LetterSelection} meant
+ * @param {HTMLDialogElement} dialog
+ * @param {HTMLElement} said
+ */
+async function deleteNow({ ids, filter }, dialog, said) {
+	const begun = await post('/api/v1/messages/delete', {
+		body: { filter: { ...filter, entry: ids?.join(','), state: 'dead_letter' }, keep_archive: true },
+	});
+	const job = await follow(begun, dialog, (now) => say(said, `${number(now.done)} deleted so far …`));
+	const summary = `${number(job.done)} deleted${job.state === 'done' ? '' : `; the job is ${job.state}`}`;
+	announce(summary);
+	return [
+		h('h2', { id: 'ask-title', tabindex: '-1' }, summary),
+		h('ul', {}, ...(job.notes ?? []).map((note) => h('li', {}, visible(localTimes(note))))),
+		h(
+			'div',
+			{ class: 'buttons' },
+			h('button', { type: 'button', class: 'main', click: () => dialog.close() }, 'Close'),
+		),
+	];
 }
 
 /** @param {() => void} close */
@@ -306,12 +319,11 @@ function jobStarted(close) {
 
 /**
  * One row for each dead letter, and a summary.
- * @param {LetterAction} what
  * @param {RedriveResult[]} all
  * @param {LetterSelection} meant
  * @param {() => void} close
  */
-function results(what, all, meant, close) {
+function results(all, meant, close) {
 	const topics = new Map((meant.letters ?? []).map((letter) => [letter.id, letter.topic]));
 	/** @type {Map<string, number>} */
 	const sums = new Map();
@@ -343,6 +355,7 @@ function results(what, all, meant, close) {
 						'td',
 						{},
 						result.reason ? h('span', {}, h('code', {}, result.reason), '; ', meaning) : meaning,
+						result.reason_string && h('span', { class: 'sub words' }, `“${visible(result.reason_string)}”`),
 						result.dead_letter && [
 							' ',
 							h('a', { href: `#/dead-letters/${encodeURIComponent(result.dead_letter)}`, click: close }, 'Look at it'),
@@ -359,12 +372,7 @@ function results(what, all, meant, close) {
 			{ id: 'ask-title', tabindex: '-1' },
 			summary === '' ? 'There was nothing to do' : `${summary[0].toUpperCase()}${summary.slice(1)}`,
 		),
-		rows.length > 0 &&
-			table(
-				what === 'redrive' ? 'Result for each dead letter' : 'What was deleted',
-				[['Dead letter'], ['Outcome'], ['Meaning']],
-				body,
-			),
+		rows.length > 0 && table('Result for each dead letter', [['Dead letter'], ['Outcome'], ['Meaning']], body),
 		left > 0 && h('p', { class: 'muted' }, `and ${number(left)} more, which are counted above.`),
 		h('div', { class: 'buttons' }, h('button', { type: 'button', class: 'main', click: close }, 'Close')),
 	]);

@@ -28,6 +28,9 @@ export class Problem extends Error {
 	}
 }
 
+/** How often a dialog asks for its job, in milliseconds. */
+const JOB_INTERVAL = 300;
+
 const events = new EventTarget();
 
 /**
@@ -46,6 +49,24 @@ export const whenChanged = (listener) => events.addEventListener('changed', list
 export const get = /** @type {Call<'get'>} */ (call.bind(null, 'GET'));
 export const post = /** @type {Call<'post'>} */ (call.bind(null, 'POST'));
 export const remove = /** @type {Call<'delete'>} */ (call.bind(null, 'DELETE'));
+
+/**
+ * Asks for a job until it has ended, or `dialog` is closed. Returns its last state.
+ * @param {JobView} job
+ * @param {Node} dialog
+ * @param {(job: JobView) => void} show
+ */
+export async function follow(job, dialog, show) {
+	let now = job;
+	while (now.state === 'running' && dialog.isConnected) {
+		show(now);
+		await new Promise((wake) => {
+			setTimeout(wake, JOB_INTERVAL);
+		});
+		now = await get('/api/v1/jobs/{id}', { path: { id: now.id } });
+	}
+	return now;
+}
 
 /** @type {RequestInit} */
 const OPTIONS = { credentials: 'same-origin', cache: 'no-store', redirect: 'error', referrerPolicy: 'no-referrer' };

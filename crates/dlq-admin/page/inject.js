@@ -162,6 +162,7 @@ function outcome(route, answer) {
 				'td',
 				{},
 				one.reason && h('code', {}, one.reason),
+				one.reason_string && h('span', { class: 'sub words' }, `“${visible(one.reason_string)}”`),
 				one.dead_letter && [
 					' ',
 					h('a', { href: `#/dead-letters/${encodeURIComponent(one.dead_letter)}` }, 'Look at it'),

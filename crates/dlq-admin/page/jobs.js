@@ -1,5 +1,4 @@
-// The jobs that resend messages, or redrive or delete many dead letters: their progress, and how to
-// cancel them.
+// The jobs that redrive, resend, delete or export messages: their progress, and how to cancel them.
 
 import { Problem, get, post } from './api.js';
 import { announce, cell, childrenOf, find, h, keyed, pill, say, table } from './dom.js';
@@ -16,7 +15,7 @@ export function outcomes(job) {
 	const { queued = 0, delivered = 0, refused = 0, deferred = 0, dropped = 0 } = job.outcomes ?? {};
 	if (job.deleted)
 		return `${job.dry_run ? 'dry run: ' : ''}${number(job.deleted.waiting)} waiting, ${many(job.deleted.dead_letters, 'dead letter')}, ${number(job.deleted.archived)} archived`;
-	if (job.dry_run) return `dry run: ${number(queued)} would be sent`;
+	if (job.dry_run && job.kind === 'resend') return `dry run: ${number(queued)} would be sent`;
 	const counts = {
 		delivered,
 		[job.of_dead_letters ? 'refused again' : 'refused']: refused,
@@ -41,7 +40,7 @@ export function jobs() {
 		h(
 			'p',
 			{ class: 'muted' },
-			'A job resends messages of the archive, or redrives or deletes many dead letters. It continues when you close this page. Only a resend continues after a restart of the bridge.',
+			'A job redrives, resends, deletes or exports messages. It continues when you close this page. Only a resend continues after a restart of the bridge.',
 		),
 		said,
 		missing,
@@ -73,7 +72,7 @@ export function jobs() {
 					'p',
 					{ class: 'empty' },
 					h('b', {}, 'There are no jobs.'),
-					' This page starts a job when you resend messages, or redrive or delete more than a thousand dead letters at once.',
+					' This page starts a job when you resend, delete or export messages, or when a redrive takes long.',
 				),
 			);
 			return;
@@ -86,8 +85,8 @@ export function jobs() {
 						['Job'],
 						['State'],
 						['Progress'],
-						['Moved', 'num'],
-						['Not moved'],
+						['Done', 'num'],
+						['Not done'],
 						['Result'],
 						['Started'],
 						['Actions', 'unseen'],
@@ -123,8 +122,8 @@ function make(job, cancel) {
 		),
 		cell('State', ''),
 		cell('Progress', '', h('progress', { 'aria-label': `Progress of the ${job.kind}` }), h('span', { class: 'sub' })),
-		cell('Moved', 'num'),
-		cell('Not moved', ''),
+		cell('Done', 'num'),
+		cell('Not done', ''),
 		cell('Result', '', h('span', {}), h('span', { class: 'sub' })),
 		cell('Started', 'when', h('time', { datetime: job.started, title: `${job.started} (UTC)` }, local(job.started))),
 		cell(
@@ -145,7 +144,7 @@ function display(row, job) {
 		state.dataset.is = job.state;
 		state.replaceChildren(pill(STATES[job.state] ?? 'warn', job.state));
 		// Announces a job that has ended since it was first shown.
-		if (state.dataset.seen) announce(`The ${job.kind} is ${job.state}: ${number(job.done)} moved.`);
+		if (state.dataset.seen) announce(`The ${job.kind} is ${job.state}: ${number(job.done)} done.`);
 		state.dataset.seen = '1';
 	}
 	const [bar, text] = [find(progress, 'progress'), find(progress, 'span')];

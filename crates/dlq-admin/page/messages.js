@@ -3,6 +3,7 @@
 import { sendAgain } from './act.js';
 import { Problem, get, post, query } from './api.js';
 import { announce, cell, field, find, h, pill, say, select, submitted, table } from './dom.js';
+import { askExport } from './export.js';
 import { bytes, fromBase64, hex, local, localTimes, many, number, visible, visibleLines, words } from './format.js';
 import { nameOf } from './model.js';
 import { period, periodFields } from './period.js';
@@ -86,6 +87,16 @@ export function messages(hash) {
 		},
 		'Send all that match again',
 	);
+	const save = h(
+		'button',
+		{
+			type: 'button',
+			class: 'needs-reader',
+			hidden: true,
+			click: () => askExport({ ...subjects(text)[0], ...narrowed }),
+		},
+		'Export',
+	);
 	const unsearched = h(
 		'div',
 		{ class: 'notice warn', role: 'status', hidden: true },
@@ -109,7 +120,7 @@ export function messages(hash) {
 		},
 		h('h1', {}, 'Messages'),
 		form(wanted),
-		h('div', { class: 'list-head' }, said, bar, cancel, h('div', { class: 'tools' }, all)),
+		h('div', { class: 'list-head' }, said, bar, cancel, h('div', { class: 'tools' }, save, all)),
 		unsearched,
 		incidents,
 		list,
@@ -137,15 +148,16 @@ export function messages(hash) {
 		try {
 			let isComplete = true;
 			while (left.length > 0 && !isCancelled && (count < limit || !isComplete)) {
+				const steps = Boolean(left[0].text || left[0].where);
 				const page = await get('/api/v1/messages', {
-					query: { ...left[0], ...narrowed, steps: true, limit: Math.max(0, limit - count) || PAGE, cursor },
+					query: { ...left[0], ...narrowed, steps, limit: Math.max(0, limit - count) || PAGE, cursor },
 					within: 60,
 				});
 				// These are more originals than were asked for, so the outcomes of the earlier ones are all there.
 				if (page.progress && count >= limit) break;
 				show(page);
 				cursor = page.next;
-				isComplete = !cursor || !(left[0].text || left[0].where) || originals.size === 0;
+				isComplete = !cursor || !steps || originals.size === 0;
 				if (!cursor) left.shift();
 			}
 			finish();
@@ -197,6 +209,7 @@ export function messages(hash) {
 	}
 
 	function finish() {
+		save.hidden = count === 0;
 		all.hidden = count === 0 || (originals.size === 0 && Boolean(subjects(text)[0].text));
 		say(said, `${many(count, 'message')}${left.length > 0 ? ' so far' : ''}`);
 		if (count > 0 || left.length > 0) return;
@@ -354,7 +367,9 @@ export function messages(hash) {
 		};
 		const tryNow = async () => {
 			const answer = await post('/api/v1/messages/{entry}/try', options);
-			return answer.whereabouts ?? [words(answer.verdict), answer.reason].filter(Boolean).join(': ');
+			return (
+				answer.whereabouts ?? [words(answer.verdict), answer.reason, answer.reason_string].filter(Boolean).join(': ')
+			);
 		};
 		const giveUp = async () => {
 			await post('/api/v1/messages/{entry}/give-up', options);

@@ -1,14 +1,12 @@
 // The dialog that sends messages of the archive to one binding again. It counts them first, and sends only
 // those that it has counted.
 
-import { Problem, get, post } from './api.js';
+import { Problem, follow, get, post } from './api.js';
 import { announce, field, h, say, select } from './dom.js';
 import { localTimes, many, number, visible, words } from './format.js';
 import { outcomes } from './jobs.js';
 import { bindingOf, nameOf } from './model.js';
 
-/** How often the dialog asks for the progress of its job, in milliseconds. */
-const PACE = 500;
 const SPLIT =
 	'If a step splits a message, the parts that were delivered come again. The dead letters stay: delete them afterwards, or they can be sent once more.';
 
@@ -96,18 +94,12 @@ export function askResend(bindings, request, { why = '', instead } = {}) {
 	 */
 	async function run(body, ...hints) {
 		[send.disabled, binding.disabled, again.hidden] = [true, true, true];
-		let job = await post('/api/v1/bindings/{route}/{binding}/resend', {
+		const begun = await post('/api/v1/bindings/{route}/{binding}/resend', {
 			path: bindingOf(binding.value),
 			body: { ...body, confirm: true },
 			within: 60,
 		});
-		while (job.state === 'running' && dialog.isConnected) {
-			tell('', progress(job), ...hints);
-			await new Promise((wake) => {
-				setTimeout(wake, PACE);
-			});
-			job = await get('/api/v1/jobs/{id}', { path: { id: job.id } });
-		}
+		const job = await follow(begun, dialog, (now) => tell('', progress(now), ...hints));
 		const isBad = job.state !== 'done' || job.outcomes?.refused || Object.keys(job.failed).length > 0;
 		tell(isBad ? 'bad' : '', progress(job), ...(job.notes ?? []));
 		if (dialog.isConnected) announce(progress(job));

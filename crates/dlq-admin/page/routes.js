@@ -1,7 +1,7 @@
 // The list of routes. Routes with a condition come first, and the healthy ones are folded. Only the
 // rows that are shown exist as elements.
 
-import { Problem, changed, post, query } from './api.js';
+import { Problem, changed, get, post, query } from './api.js';
 import { announce, cell, find, h, keyed, say, showPill, table } from './dom.js';
 import { STATES, ago, bytes, duration, local, many, number, rate, visible, words } from './format.js';
 import { groups, kindOf, nameOf, rank, sums, worse, worstFirst } from './model.js';
@@ -359,7 +359,32 @@ function stepText(counts, binding, route) {
 	const numbers = [['in', counts.in ?? 0], ['dropped', counts.dropped], ...others, ['out', counts.out ?? 0]];
 	const written = route.steps?.find((it) => it.step === step && (it.binding ?? binding.binding) === binding.binding);
 	const text = numbers.map(([name, count]) => `${number(Number(count))} ${name}`).join(', ');
-	return `${step}${written && written.expression !== 'null' ? ` (${visible(written.expression)})` : ''}: ${text}`;
+	const error = failed > 0 ? latestError(binding, counts) : '';
+	return `${step}${written && written.expression !== 'null' ? ` (${visible(written.expression)})` : ''}: ${text}${error}`;
+}
+
+/** The latest error of each step that has failed, with the number of failures at that time. */
+const errors = new Map();
+
+/**
+ * Why a step has failed last. The text comes from its dead letter, so it is there with the next refresh.
+ * @param {Binding} binding
+ * @param {StepView} counts
+ */
+function latestError(binding, { step, failed }) {
+	const name = `${nameOf(binding)} ${step}`;
+	const known = errors.get(name) ?? { text: '' };
+	if (known.failed !== failed) {
+		errors.set(name, Object.assign(known, { failed }));
+		get('/api/v1/dead-letters', { query: { binding: nameOf(binding), reason: 'step_failed', limit: 20 } }).then(
+			({ items }) => {
+				const why = items.find((letter) => letter.reason_string?.startsWith(`${step}: `))?.reason_string;
+				if (why) known.text = `; latest error: ${visible(why.slice(step.length + 2))}`;
+			},
+			() => errors.delete(name),
+		);
+	}
+	return known.text;
 }
 
 /**

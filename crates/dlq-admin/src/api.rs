@@ -24,7 +24,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::routing::{get, post};
 
-use self::dead_letters::{change, export, import, redriven};
+use self::dead_letters::{export, import, redrive, redriven};
 use self::scope::Scope::{Bridge, Forwarded, Process};
 use self::table::CallTable;
 use crate::app::AppState;
@@ -162,6 +162,11 @@ pub(crate) fn offline() -> CallTable {
             get(messages::topics::list),
         )
         .route(
+            "/api/v1/messages/export",
+            (Reader, Bridge),
+            get(messages::export::export),
+        )
+        .route(
             "/api/v1/messages/delete",
             (Admin, Bridge),
             post(delete::delete),
@@ -199,12 +204,7 @@ pub(crate) fn offline() -> CallTable {
         .route(
             "/api/v1/dead-letters/redrive",
             (Operator, Bridge),
-            post(change::redrive),
-        )
-        .route(
-            "/api/v1/dead-letters/delete",
-            (Admin, Bridge),
-            post(change::delete),
+            post(redrive::redrive),
         )
         .route(
             "/api/v1/queues/{route}/{binding}/reassign",

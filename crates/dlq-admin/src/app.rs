@@ -35,6 +35,8 @@ pub(crate) struct AppState {
     pub(crate) auditor: Auditor,
     /// Locked while a call reads the actions in the trail.
     reading_actions: Arc<tokio::sync::Mutex<()>>,
+    /// Locked while a call tries a message against steps.
+    pub(crate) explaining: Arc<tokio::sync::Mutex<()>>,
     pub(crate) clock: Arc<dyn Clock>,
     rates: Mutex<RateWindow>,
     pub(crate) others: Mutex<OtherReplicas>,
@@ -69,6 +71,7 @@ impl AppState {
             mailbox,
             auditor: Auditor::new(control.trail(), clock.clone()),
             reading_actions: Arc::default(),
+            explaining: Arc::default(),
             bridge,
             control,
             auth,

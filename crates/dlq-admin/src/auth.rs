@@ -309,7 +309,7 @@ impl Auth {
             let (credential, token) = self.check(bearer(value).unwrap_or_default(), peer).await?;
             return Ok(credential.who(format!("token {}", token.fingerprint()), peer));
         }
-        if cookie(headers, peer).is_none() {
+        if cookies(headers, peer).next().is_none() {
             return Err(AuthError::Anonymous);
         }
         check_origin(method, headers, peer)?;
@@ -322,12 +322,16 @@ impl Auth {
     pub(crate) fn renewed_cookie(&self, headers: &HeaderMap, peer: Peer) -> Option<HeaderValue> {
         let login = self.login(headers, peer)?;
         let session = login.session.renewed(self.clock.wall())?;
-        Some(self.cookie_of(&PageLogin { session, ..login }, peer))
+        Some(self.cookie_of(&PageLogin { session, ..login }, headers, peer))
     }
 
     /// The page session of these headers, if it is open.
     fn login(&self, headers: &HeaderMap, peer: Peer) -> Option<PageLogin> {
-        let (cookie, credentials) = (cookie(headers, peer)?, self.credentials.lock().clone());
+        cookies(headers, peer).find_map(|cookie| self.login_of(cookie))
+    }
+
+    fn login_of(&self, cookie: &str) -> Option<PageLogin> {
+        let credentials = self.credentials.lock().clone();
         let login = credentials.into_iter().find_map(|credential| {
             let token = credential.token.current();
             let session = self.cookie_key(&credential, &token).verify(cookie)?;
@@ -344,11 +348,11 @@ impl Auth {
             .then_some(login)
     }
 
-    fn cookie_of(&self, login: &PageLogin, peer: Peer) -> HeaderValue {
+    fn cookie_of(&self, login: &PageLogin, headers: &HeaderMap, peer: Peer) -> HeaderValue {
         let value = self
             .cookie_key(&login.credential, &login.token)
             .sign(login.session);
-        set_cookie(&value, peer, sessions::LIFETIME)
+        set_cookie(&value, headers, peer, sessions::LIFETIME)
     }
 
     fn cookie_key(&self, credential: &TokenEntry, token: &Token) -> CookieKey {
@@ -385,7 +389,7 @@ impl Auth {
             session,
         };
         Ok(NewSession {
-            cookie: self.cookie_of(&login, peer),
+            cookie: self.cookie_of(&login, headers, peer),
             who: login.who(peer),
         })
     }
@@ -397,7 +401,7 @@ impl Auth {
             let logout = Logouts::of(login.token.fingerprint(), login.session);
             self.logouts.lock().merge(&logout, self.clock.wall());
         }
-        set_cookie("", peer, Duration::ZERO)
+        set_cookie("", headers, peer, Duration::ZERO)
     }
 
     /// Accepts only these tokens from now on. Page sessions end unless the name, the role and the
@@ -481,7 +485,7 @@ fn bearer(value: &HeaderValue) -> Option<&str> {
 }
 
 /// A browser accepts a cookie with the prefix `__Host-` only over TLS, and only from this host.
-const fn cookie_name(peer: Peer) -> &'static str {
+const fn cookie_prefix(peer: Peer) -> &'static str {
     if peer.encrypted {
         "__Host-bridge"
     } else {
@@ -489,18 +493,24 @@ const fn cookie_name(peer: Peer) -> &'static str {
     }
 }
 
-fn cookie(headers: &HeaderMap, peer: Peer) -> Option<&str> {
-    let name = cookie_name(peer);
+/// The cookies of all bridges on the host of the request.
+fn cookies(headers: &HeaderMap, peer: Peer) -> impl Iterator<Item = &str> {
+    let prefix = cookie_prefix(peer);
     let values = headers.get_all(header::COOKIE).into_iter();
     values
         .filter_map(|value| value.to_str().ok())
         .flat_map(|value| value.split(';'))
         .filter_map(|pair| pair.trim().split_once('='))
-        .find_map(|(key, value)| (key == name).then_some(value))
+        .filter_map(move |(name, value)| name.starts_with(prefix).then_some(value))
 }
 
-fn set_cookie(secret: &str, peer: Peer, lifetime: Duration) -> HeaderValue {
-    let name = cookie_name(peer);
+/// A browser has one set of cookies for all ports of a host (RFC 6265 §8.5). So the name has the port, or else a login
+/// would replace the one at another bridge on that host.
+fn set_cookie(secret: &str, request: &HeaderMap, peer: Peer, lifetime: Duration) -> HeaderValue {
+    let host = request.get(header::HOST).and_then(|it| it.to_str().ok());
+    let port = host.and_then(|host| host.rsplit_once(':')?.1.parse::<u16>().ok());
+    let port = port.map(|port| format!("-{port}")).unwrap_or_default();
+    let name = format!("{}{port}", cookie_prefix(peer));
     let secure = if peer.encrypted { "; Secure" } else { "" };
     let seconds = lifetime.as_secs();
     let text =

@@ -42,6 +42,8 @@ pub const SUDO_HEADER: &str = "bridge-sudo-user";
 /// In a response, this header names the one replica that the answer covers. In a request, it names the
 /// replica that has to answer: any other one does nothing, and answers with 421.
 pub const REPLICA_HEADER: &str = "bridge-replica";
+/// In the response to an export, this header has the id of its job.
+pub const JOB_HEADER: &str = "bridge-job";
 
 /// A request whose response is a `T` in JSON.
 #[derive(Debug, Clone)]
@@ -68,9 +70,19 @@ pub enum Body {
     Yaml(Bytes),
 }
 
-/// The response is a stream with one JSON object on each line.
+/// The response is a stream of lines. Each one is an object of JSON, unless the call asks for CSV.
 #[derive(Debug, Clone, Copy)]
 pub enum JsonLines {}
+
+/// The response to a redrive.
+#[derive(Debug, Clone, serde::Deserialize)]
+#[serde(untagged)]
+pub enum RedriveOrJob {
+    /// The redrive has ended.
+    Ended(RedriveResponse),
+    /// It continues as this job.
+    Job(Box<JobView>),
+}
 
 /// The messages that a tap shows.
 #[derive(Debug, Clone, Default)]
@@ -250,6 +262,18 @@ pub fn messages_with_steps(
     messages(query, limit, cursor).query(&json!({ "steps": true }))
 }
 
+/// Exports messages as `csv` or `jsonl`. The job in [`JOB_HEADER`] says whether the rows are all.
+pub fn export_messages(
+    query: &MessageQuery,
+    format: &str,
+    columns: Option<&str>,
+) -> Call<JsonLines> {
+    let options = json!({ "format": format, "columns": columns, "allow_incomplete": true });
+    Call::get("messages/export")
+        .query(&json!(query))
+        .query(&options)
+}
+
 /// Shows a waiting message with its payload.
 pub fn message(entry: &EntryId) -> Call<MessageDetail> {
     Call::get(format!("messages/{entry}"))
@@ -328,22 +352,11 @@ pub fn import(lines: Bytes) -> Call<ImportResponse> {
     Call::new("dead-letters/import", Body::Ndjson(lines)).taking(BATCH_TIME)
 }
 
-/// Redrives dead letters within this call. `request.job` must be false.
-pub fn redrive(request: &RedriveRequest, wait: Option<Duration>) -> Call<RedriveResponse> {
+/// Redrives any number of dead letters.
+pub fn redrive(request: &RedriveRequest, wait: Option<Duration>) -> Call<RedriveOrJob> {
     Call::post("dead-letters/redrive", json!(request))
         .taking(BATCH_TIME)
         .waiting(wait)
-}
-
-/// Starts a job that redrives the dead letters of a filter.
-pub fn redrive_job(request: RedriveRequest) -> Call<JobView> {
-    Call::post(
-        "dead-letters/redrive",
-        json!(RedriveRequest {
-            job: true,
-            ..request
-        }),
-    )
 }
 
 /// Lists one page of what operators did. `cursor` is the `next` of the previous page.

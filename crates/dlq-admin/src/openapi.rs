@@ -5,7 +5,7 @@ use utoipa::openapi::security::{ApiKey, ApiKeyValue, HttpAuthScheme, HttpBuilder
 use utoipa::openapi::{Content, ObjectBuilder, RefOr, Schema, Type};
 use utoipa::{Modify, OpenApi};
 
-use crate::api::dead_letters::{self, change, export, import};
+use crate::api::dead_letters::{self, export, import, redrive};
 use crate::api::scope::{self, Scope};
 use crate::api::{
     actions, configuration, delivery, explain, jobs, login, messages, queues, replicas, resend,
@@ -47,6 +47,7 @@ use crate::request::{Json, Query};
         timeline::incidents,
         messages::list,
         messages::topics::list,
+        messages::export::export,
         messages::show,
         messages::try_now,
         messages::give_up,
@@ -57,8 +58,7 @@ use crate::request::{Json, Query};
         dead_letters::show,
         export::export,
         import::import,
-        change::redrive,
-        change::delete,
+        redrive::redrive,
         actions::list,
         resend::resend,
         jobs::list,
@@ -81,7 +81,7 @@ use crate::request::{Json, Query};
         (name = "messages", description = "Where messages are, and what became of them"),
         (name = "dead letters", description = "Messages that the bridge has given up"),
         (name = "actions", description = "Who did what"),
-        (name = "jobs", description = "Resends, and redrives and deletions of many dead letters"),
+        (name = "jobs", description = "Resends, deletes, exports and long redrives"),
         (name = "delivery", description = "Paused bindings and test messages"),
     ),
 )]
@@ -97,8 +97,10 @@ impl Modify for Schemes {
             .description(Some("The admin token"))
             .build();
         components.add_security_scheme("token", SecurityScheme::Http(token));
-        let cookie =
-            ApiKeyValue::with_description("bridge", "Over TLS, its name is `__Host-bridge`");
+        let cookie = ApiKeyValue::with_description(
+            "bridge",
+            "Over TLS, its name is `__Host-bridge`. If the address has a port, the name ends with it, as in `bridge-8080`",
+        );
         let cookie = SecurityScheme::ApiKey(ApiKey::Cookie(cookie));
         components.add_security_scheme("page", cookie);
     }

@@ -43,7 +43,7 @@ macro_rules! script {
     };
 }
 
-const ASSETS: [Asset; 28] = [
+const ASSETS: [Asset; 29] = [
     asset!("/", "index.html", "text/html; charset=utf-8"),
     asset!("/page/style.css", "style.css", "text/css; charset=utf-8"),
     asset!("/page/icon.svg", "icon.svg", "image/svg+xml"),
@@ -53,6 +53,7 @@ const ASSETS: [Asset; 28] = [
     script!("app.js"),
     script!("conditions.js"),
     script!("dom.js"),
+    script!("export.js"),
     script!("flow.js"),
     script!("format.js"),
     script!("inject.js"),

@@ -264,7 +264,7 @@ impl From<ControlError> for Problem {
     fn from(error: ControlError) -> Self {
         match error {
             ControlError::Stopping => Self::stopping(),
-            ControlError::TooMany { .. }
+            ControlError::TooMany
             | ControlError::TooManyOriginals(_)
             | ControlError::TooManyToDelete(_) => {
                 Self::new(ProblemKind::Invalid, error.to_string())

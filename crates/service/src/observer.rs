@@ -23,7 +23,7 @@ use crate::cluster::lease::Lease;
 use crate::cluster::leave::{leave_warnings, leaving, member_ids};
 use crate::config::Config;
 use crate::environment::{Environment, Log};
-use crate::filters::FilterCompiler;
+use crate::expressions::ExpressionCompiler;
 use crate::reload::config_file::{ConfigFile, Reloaded};
 use crate::reload::difference::ConfigDiff;
 use crate::reload::plan::{StoredQueues, plan_with};
@@ -37,7 +37,7 @@ use crate::telemetry::polled::Polled;
 /// Reads the status and the metrics of a service.
 pub struct Observer {
     overview: StatusReader,
-    filters: Arc<FilterCompiler>,
+    filters: Arc<ExpressionCompiler>,
     /// The metrics of the routes.
     metrics: prometheus::Registry,
     clock: Arc<dyn Clock>,
@@ -61,7 +61,7 @@ pub struct Observer {
 /// The parts of a service that an [`Observer`] reads.
 pub(crate) struct ObserverParts {
     pub(crate) overview: StatusReader,
-    pub(crate) filters: Arc<FilterCompiler>,
+    pub(crate) filters: Arc<ExpressionCompiler>,
     pub(crate) metrics: prometheus::Registry,
     pub(crate) storage: Arc<dyn OpenStore>,
     pub(crate) recorder: Arc<QueueRecorder>,

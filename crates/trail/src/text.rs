@@ -49,8 +49,13 @@ impl TextSearch {
 
     /// Whether `message` contains the text.
     pub fn matches(&self, message: &Message) -> bool {
+        self.matches_with(message, &message.payload)
+    }
+
+    /// Whether `message` contains the text if it has this payload.
+    pub fn matches_with(&self, message: &Message, payload: &[u8]) -> bool {
         let topic = message.topic.as_str().as_bytes();
-        self.is_in_parts(topic, &message.properties, &message.payload)
+        self.is_in_parts(topic, &message.properties, payload)
     }
 
     pub(crate) fn is_in_parts(

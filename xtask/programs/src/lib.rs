@@ -38,8 +38,17 @@ pub const CLIENT_PACKAGES: [&str; 6] = [
 /// Presto contains the broker (2.3.1) and `ZooKeeper`.
 pub const APACHE_KAFKA_PACKAGES: [&str; 2] = ["presto-server=0.284", "openjdk=11"];
 
-/// The packages of npm: a broker, and a Sparkplug node.
-pub const NPM_PACKAGES: [&str; 2] = ["aedes@1.2.0", "sparkplug-client@3.2.4"];
+/// The packages of npm: a broker, a Sparkplug node, and what makes a client of the admin API in TypeScript.
+pub const NPM_PACKAGES: [&str; 5] = [
+    "aedes@1.2.0",
+    "sparkplug-client@3.2.4",
+    "openapi-fetch@0.17.0",
+    "openapi-typescript@7.13.0",
+    "typescript@5.9.3",
+];
+
+/// The Python package that generates a client of the admin API.
+pub const GENERATOR_PACKAGES: [&str; 1] = ["openapi-python-client==0.29.1"];
 
 /// The environment variable in which `xtask` names the executable that it has just built.
 pub const EXECUTABLE_VARIABLE: &str = "TESTED_EXECUTABLE";
@@ -73,6 +82,11 @@ pub fn compose_folder() -> PathBuf {
 /// The virtual environment with [`CLIENT_PACKAGES`].
 pub fn clients_folder() -> PathBuf {
     root().join("target/python-clients")
+}
+
+/// The virtual environment with [`GENERATOR_PACKAGES`].
+pub fn generator_folder() -> PathBuf {
+    root().join("target/openapi-python-client")
 }
 
 /// The folder with [`APACHE_KAFKA_PACKAGES`].

@@ -5,9 +5,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use bridge_test_programs::{
-    APACHE_KAFKA_PACKAGES, CLIENT_PACKAGES, COMPOSE_PACKAGES, CONDA_BROKERS, KUBERNETES_PACKAGES,
-    SEAWEEDFS_PACKAGES, apache_kafka_folder, clients_folder, compose_folder, conda_brokers_folder,
-    kubernetes_folder, mosquitto_security_plugin, search_path, seaweedfs_folder,
+    APACHE_KAFKA_PACKAGES, CLIENT_PACKAGES, COMPOSE_PACKAGES, CONDA_BROKERS, GENERATOR_PACKAGES,
+    KUBERNETES_PACKAGES, SEAWEEDFS_PACKAGES, apache_kafka_folder, clients_folder, compose_folder,
+    conda_brokers_folder, generator_folder, kubernetes_folder, mosquitto_security_plugin,
+    search_path, seaweedfs_folder,
 };
 
 use super::{Origin, Requirement, has};
@@ -97,6 +98,16 @@ pub const GATE: &[Requirement] = &[
             conda: "jq",
         },
         only_for: None,
+    },
+    Requirement {
+        name: "curl",
+        why: "tests run the guides to the admin API",
+        origin: Origin::Portable {
+            programs: "curl",
+            debian: "curl",
+            conda: "curl",
+        },
+        only_for: Some("test(curl)"),
     },
     Requirement {
         name: "mosquitto_pub",
@@ -269,15 +280,21 @@ pub const LONG: &[Requirement] = &[
     },
     Requirement {
         name: "npm",
-        why: "it installs aedes and sparkplug-client",
+        why: "it installs aedes, sparkplug-client and openapi-typescript",
         origin: Origin::System("npm", || has("npm")),
-        only_for: Some("test(/aedes|sparkplug_client/)"),
+        only_for: Some("test(/aedes|sparkplug_client|client_in_typescript/)"),
     },
     Requirement {
         name: "aedes",
-        why: "another broker, and sparkplug-client as a Sparkplug node",
+        why: "another broker, sparkplug-client as a Sparkplug node, and a generator of clients in TypeScript",
         origin: Origin::Npm,
-        only_for: Some("test(/aedes|sparkplug_client/)"),
+        only_for: Some("test(/aedes|sparkplug_client|client_in_typescript/)"),
+    },
+    Requirement {
+        name: "openapi-python-client",
+        why: "it generates a client of the admin API",
+        origin: Origin::Pip(generator_folder, &GENERATOR_PACKAGES),
+        only_for: Some("test(client_in_python)"),
     },
     Requirement {
         name: "Prometheus",

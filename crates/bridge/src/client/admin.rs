@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::error::{ClientError, Target};
-use super::http::{ApiConnection, ApiResponse};
+use super::http::{ApiConnection, ApiResponse, ResponseStream};
 use super::lines::LineBuffer;
 use crate::output::{self, FolderStatus};
 
@@ -56,13 +56,35 @@ impl AdminClient {
         json: bool,
         render: impl FnOnce(T) -> R,
     ) -> anyhow::Result<ExitCode> {
-        let response = self.send(&call.path, call.body, call.extra_time).await?;
+        self.print_response(&self.response(call).await?, json, render)
+    }
+
+    /// Sends a call, and returns its response as JSON, with its status.
+    pub(crate) async fn response<T>(&self, call: Call<T>) -> Result<ApiResponse, ClientError> {
+        self.send(&call.path, call.body, call.extra_time).await
+    }
+
+    /// The second half of [`Self::print`].
+    pub(crate) fn print_response<T: DeserializeOwned, R: AsRef<str>>(
+        &self,
+        response: &ApiResponse,
+        json: bool,
+        render: impl FnOnce(T) -> R,
+    ) -> anyhow::Result<ExitCode> {
         if json {
             output::print_json(&response.body)?;
         } else {
             output::print(render(self.decode(&response.body)?))?;
         }
         Ok(response.exit_code())
+    }
+
+    /// Sends a call, and returns its response piece by piece.
+    pub(crate) async fn stream(
+        &self,
+        call: &Call<JsonLines>,
+    ) -> Result<ResponseStream<'_>, ClientError> {
+        self.http.stream(&call.path).await
     }
 
     /// Sends a call, and gives each line of its response to `each`. Stops and returns false when
@@ -72,7 +94,7 @@ impl AdminClient {
         call: &Call<JsonLines>,
         mut each: impl FnMut(&[u8]) -> anyhow::Result<bool>,
     ) -> anyhow::Result<bool> {
-        let mut stream = self.http.stream(&call.path).await?;
+        let mut stream = self.stream(call).await?;
         let mut lines = LineBuffer::default();
         while let Some(piece) = stream.next().await? {
             if !lines.feed(&piece, &mut each)? {

@@ -12,7 +12,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_dlq_admin::client::{REPLICA_HEADER, SUDO_HEADER};
+use bridge_dlq_admin::client::{JOB_HEADER, REPLICA_HEADER, SUDO_HEADER};
 use bridge_dlq_admin::{AdminSocket, OfflineApi};
 use bridge_net::dial::{DialError, DialTarget, RESOLVING, TcpDialer};
 use bridge_net::http::{HttpConnection, HttpError};
@@ -103,6 +103,7 @@ pub(crate) struct ResponseStream<'a> {
 /// The head of an answer, and the rest of it.
 struct ApiReply {
     status: StatusCode,
+    job: Option<HeaderValue>,
     body: Incoming,
     /// The body ends with the connection.
     _connection: HttpConnection,
@@ -289,6 +290,7 @@ impl ApiConnection {
         }
         Ok(ApiReply {
             status,
+            job: response.headers().get(JOB_HEADER).cloned(),
             body: response.into_body(),
             _connection: connection,
         })
@@ -441,6 +443,11 @@ impl ChosenReplica {
 }
 
 impl ResponseStream<'_> {
+    /// The id of the job that writes the answer, if there is one.
+    pub(crate) fn job(&self) -> Option<&str> {
+        self.reply.job.as_ref()?.to_str().ok()
+    }
+
     /// The next piece, or `None` at the end. A connection that ends earlier is an error.
     pub(crate) async fn next(&mut self) -> Result<Option<Bytes>, ClientError> {
         self.client.next(&mut self.reply.body, false).await

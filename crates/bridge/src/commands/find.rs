@@ -1,6 +1,7 @@
 //! `mqtt-bridge find`: shows where messages are, and what became of them.
 
 mod content;
+mod export;
 mod topics;
 
 use std::process::ExitCode;
@@ -17,7 +18,8 @@ use crate::exit;
 use crate::output::{self, Column, Table, Text, format};
 
 pub(crate) const EXIT_HELP: &str = "Exit status: 0 if a message was found, 1 if there is none, 2 if \
-the command line is wrong, 3 if neither the bridge nor its data folder could be asked.";
+the command line is wrong, 3 if neither the bridge nor its data folder could be asked. An \
+export that lacks rows gives 1.";
 
 /// The arguments of `mqtt-bridge find`.
 #[derive(Debug, Args)]
@@ -34,11 +36,13 @@ pub(crate) struct FindArgs {
     #[arg(long, conflicts_with_all = ["payload", "text", "condition"])]
     by_topic: bool,
     /// Show at most this many messages or topics
-    #[arg(long, value_name = "COUNT", default_value_t = 50)]
+    #[arg(long, value_name = "COUNT", default_value_t = 50, value_parser = clap::builder::RangedU64ValueParser::<usize>::new().range(1..))]
     limit: usize,
     /// Answer in JSON
     #[arg(long)]
     json: bool,
+    #[command(flatten)]
+    export: export::ExportArgs,
     #[command(flatten)]
     source: SourceArgs,
 }
@@ -48,7 +52,9 @@ pub(crate) struct FindArgs {
 pub(super) fn run(args: &FindArgs) -> anyhow::Result<ExitCode> {
     let query = args.selection.query()?;
     let search = async |client: &AdminClient| {
-        if args.by_topic {
+        if let Some(format) = &args.export.export {
+            export::export(client, (format, &args.export), &query).await
+        } else if args.by_topic {
             topics::find(client, args, &query).await
         } else if query.reads_content() {
             content::find(client, args, &query).await
@@ -78,7 +84,7 @@ async fn find(
     let (mut cursor, mut incidents) = (None, Vec::new());
     let more = loop {
         // A page can have a next page that is empty. So search for one more message than wanted.
-        let left = args.limit.max(1).saturating_sub(messages.len());
+        let left = args.limit.saturating_sub(messages.len());
         let page = client
             .call(api::messages(query, left, cursor.as_deref()))
             .await?;

@@ -67,6 +67,7 @@ pub(super) const FIND: &str = "Examples:
   mqtt-bridge find --where '.order==4711' --since 2h
   mqtt-bridge find sensors/boiler-3 --since 10m
   mqtt-bridge find --reason not_authorized --since 23:00 --until 03:00
+  mqtt-bridge find 'sensors/#' --since 24h --export csv --columns '{temp:.temperature}' --output day.csv
   mqtt-bridge find 'sensors/#' --data-dir /var/lib/mqtt-bridge";
 
 pub(super) const RESEND: &str = "Examples:

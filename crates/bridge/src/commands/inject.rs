@@ -82,7 +82,11 @@ fn payload(text: &str) -> anyhow::Result<Vec<u8>> {
 
 fn render(response: InjectResponse) -> Text {
     let rows = response.bindings.into_iter().map(|result| {
-        let mut verdict = format::verdict(&format::or_dash(result.verdict), result.reason.as_ref());
+        let mut verdict = format::verdict(
+            &format::or_dash(result.verdict),
+            result.reason.as_ref(),
+            result.reason_string.as_ref(),
+        );
         verdict.extend(result.dead_letter.map(|id| format!(", dead letter {id}")));
         [format!("{}/{}", result.route, result.binding), verdict]
     });

@@ -1,5 +1,4 @@
-//! `mqtt-bridge jobs`: shows and cancels jobs. A job resends messages, or redrives or deletes many dead
-//! letters. It continues when no command waits for it.
+//! `mqtt-bridge jobs`: shows and cancels jobs. A job redrives, resends, deletes or exports many messages.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -131,17 +130,27 @@ pub(super) async fn start(
     detach: bool,
     json: bool,
 ) -> anyhow::Result<ExitCode> {
+    attend(client, client.call(call).await?, detach, json).await
+}
+
+/// Like [`start`], for a job that has begun.
+pub(super) async fn attend(
+    client: &AdminClient,
+    job: JobView,
+    detach: bool,
+    json: bool,
+) -> anyhow::Result<ExitCode> {
     if !detach {
-        let job = follow_to_end(client, client.call(call).await?, json).await?;
+        let job = follow_to_end(client, job, json).await?;
         return Ok(job.as_ref().map_or(exit::status(false), exit_status));
     }
-    let render = |job: JobView| {
-        let id = output::escape(&job.id);
-        format!("job {id} has begun: `mqtt-bridge jobs show {id}` shows its progress\n")
-    };
-    // The status 202 is no failure.
-    client.print(call, json, render).await?;
-    Ok(ExitCode::SUCCESS)
+    if json {
+        return output::print_json(&job);
+    }
+    let id = output::escape(&job.id);
+    output::print(format!(
+        "job {id} has begun: `mqtt-bridge jobs show {id}` shows its progress\n"
+    ))
 }
 
 /// Shows the progress of a job until it ends, and then its summary. Returns `None` after Ctrl-C.
@@ -223,7 +232,7 @@ pub(super) fn is_complete(job: &JobView) -> bool {
     job.state == "done" && job.failed.is_empty() && (job.kind != "resend" || job.matched > 0)
 }
 
-fn show_progress(progress: &mut Progress, job: &JobView) {
+pub(super) fn show_progress(progress: &mut Progress, job: &JobView) {
     let (checked, among, done) = (job.looked_at, job.among, job.done);
     if among == 0 && job.held_up.is_empty() {
         return;
@@ -248,6 +257,8 @@ fn obstacle(job: &JobView) -> Option<String> {
 fn summary(job: &JobView) -> String {
     let (kind, about, state) = (&job.kind, &job.about, &job.state);
     let verb = match kind.as_str() {
+        "export" => "written",
+        "redrive" if job.dry_run => "would move",
         "redrive" => "moved",
         "resend" if job.dry_run => "would be resent",
         "resend" => "resent",
@@ -256,7 +267,7 @@ fn summary(job: &JobView) -> String {
     };
     let (done, matched) = (job.done, job.matched);
     // A step can make several messages of one original.
-    let mut text = if done > matched {
+    let mut text = if done > matched && kind == "resend" {
         format!("{kind} of {about}: {state}; {done} {verb}, which the steps made of {matched}")
     } else {
         format!("{kind} of {about}: {state}; {} {verb}", job.progress())
@@ -290,8 +301,12 @@ fn summary(job: &JobView) -> String {
 
 /// `2 waiting messages, 1 dead letter and 5 archived messages`.
 pub(super) fn describe_deleted(deleted: DeletedView) -> String {
+    let others = match deleted.with_other_data {
+        0 => String::new(),
+        count => format!(" ({count} of them with data that does not match)"),
+    };
     format!(
-        "{}, {} and {}",
+        "{}, {} and {}{others}",
         format::count(deleted.waiting, "waiting message"),
         format::count(deleted.dead_letters, "dead letter"),
         format::count(deleted.archived, "archived message"),
@@ -352,7 +367,7 @@ fn add_results(text: &mut Text, job: &JobView) {
     let messages = format::count(outcomes.queued, "message");
     if let Some(deleted) = job.deleted {
         text.line(describe_deleted(deleted));
-    } else if job.dry_run {
+    } else if job.dry_run && job.kind == "resend" {
         text.line(format!("{messages} would be queued; nothing was sent"));
     } else if outcomes.queued > 0 {
         text.line(format!(

@@ -69,7 +69,12 @@ pub(super) fn run(command: &QueueCommand) -> anyhow::Result<ExitCode> {
             remote::connect(&message.remote.connection, async |client| {
                 let render = |response: TryResponse| {
                     let verdict = response.whereabouts.unwrap_or(response.verdict);
-                    output::escape(&format::verdict(&verdict, response.reason.as_ref())) + "\n"
+                    let (reason, details) = (response.reason, response.reason_string);
+                    output::escape(&format::verdict(
+                        &verdict,
+                        reason.as_ref(),
+                        details.as_ref(),
+                    )) + "\n"
                 };
                 let call = api::try_message(&message.entry, *wait);
                 client.print(call, message.remote.json, render).await

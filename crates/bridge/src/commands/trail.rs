@@ -121,7 +121,7 @@ impl ExportRow<'_> {
     /// Escapes the texts of other people for CSV.
     fn without_formulas(mut self) -> Self {
         for topic in [&mut self.topic, &mut self.destination_topic, &mut self.key] {
-            *topic = output::csv_cell(topic).into();
+            *topic = bridge_core::escape::csv_cell(topic).into();
         }
         self
     }

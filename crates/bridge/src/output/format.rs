@@ -86,11 +86,12 @@ pub(crate) fn topics(source: &str, destination: Option<&String>) -> String {
 }
 
 /// What became of a message, with the reason if there is one: `refused: not_authorized`.
-pub(crate) fn verdict(verdict: &str, reason: Option<&String>) -> String {
-    reason.map_or_else(
-        || verdict.to_owned(),
-        |reason| format!("{verdict}: {reason}"),
-    )
+pub(crate) fn verdict(verdict: &str, reason: Option<&String>, details: Option<&String>) -> String {
+    match (reason, details) {
+        (Some(reason), Some(details)) => format!("{verdict}: {reason}, “{details}”"),
+        (Some(reason), None) => format!("{verdict}: {reason}"),
+        (None, _) => verdict.to_owned(),
+    }
 }
 
 /// The value, or a dash if there is none.

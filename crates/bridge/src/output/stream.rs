@@ -40,7 +40,7 @@ pub(crate) fn write_stdout(text: &str) -> anyhow::Result<bool> {
     write_bytes(sanitize(text, paint_stdout()).as_bytes())
 }
 
-fn write_bytes(bytes: &[u8]) -> anyhow::Result<bool> {
+pub(super) fn write_bytes(bytes: &[u8]) -> anyhow::Result<bool> {
     let mut stdout = io::stdout().lock();
     ignore_closed_pipe(stdout.write_all(bytes).and_then(|()| stdout.flush()))
 }

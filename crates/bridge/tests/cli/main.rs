@@ -123,6 +123,29 @@ fn check_shows_the_budgets_and_the_outage_that_they_cover() {
 }
 
 #[test]
+fn i41_a_further_route_does_not_lengthen_the_outage_that_check_promises() {
+    let outage = |more: &str| {
+        let folder = folder_with(&format!(
+            "bridge: {{ id: shop }}
+data_dir: data
+limits: {{ memory: 128 MiB, disk: 10 GiB }}
+sessions:
+  plant: {{ url: 'mqtt://plant', client_id: a }}
+  cloud: {{ url: 'mqtt://cloud', client_id: a }}
+routes:
+  a: {{ from: {{ session: plant, topics: [a] }}, bindings: {{ out: {{ session: cloud, queue: {{ max_entries: 6000 }} }} }} }}
+{more}"
+        ));
+        let answer = bridge(folder.path(), &["check", "bridge.yaml", "--json"]).stdout;
+        let answer: serde_json::Value = serde_json::from_slice(&answer).unwrap();
+        answer["budgets"]["covered_outage_seconds"].clone()
+    };
+    let status =
+        "  b: { from: { session: plant, topics: [b] }, bindings: { out: { session: cloud } } }";
+    assert_eq!([outage(""), outage(status)], [60, 60]);
+}
+
+#[test]
 fn i39_check_says_what_each_binding_promises_and_why_not_more() {
     let folder = folder_with(
         "bridge: { id: shop }

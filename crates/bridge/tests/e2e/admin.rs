@@ -5,6 +5,7 @@ mod audit;
 mod commands;
 mod configuration;
 mod find;
+mod guides;
 #[cfg(feature = "redis")]
 mod reconnect;
 mod security;

@@ -1,6 +1,7 @@
 //! The archive: a search by content, and what it says about the messages that it cannot read.
 
 mod delete;
+mod export;
 mod resend;
 mod resend_preview;
 mod selection;
@@ -15,6 +16,11 @@ use serde_json::Value;
 use crate::fixture::{CommandOutput, Fixture, assert_says};
 
 const ARCHIVE: &str = "archive: { keep: 24h }";
+
+/// `{"customer": number}` in CBOR (RFC 8949), for a number below 24.
+fn cbor_of_customer(number: u8) -> Vec<u8> {
+    [&[0xa1, 0x68], b"customer".as_slice(), &[number]].concat()
+}
 
 fn order(number: u32, temp: u32) -> RawPublish {
     RawPublish::new(

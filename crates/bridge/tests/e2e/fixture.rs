@@ -138,6 +138,6 @@ pub(crate) async fn take_down(proxy: &mut Proxy) {
 }
 
 /// The program that the fixture runs. `BRIDGE_PROGRAM` may name another build than [`BRIDGE`].
-fn tested_program() -> String {
+pub(crate) fn tested_program() -> String {
     std::env::var("BRIDGE_PROGRAM").unwrap_or_else(|_| BRIDGE.to_owned())
 }

@@ -9,29 +9,23 @@
 //!
 //! Each page is short, so a client can show the progress, and cancels by not asking for the next one.
 
-use std::cell::Cell;
 use std::collections::HashMap;
 use std::io;
 use std::iter::successors;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bridge_core::{
-    ArrivalTime, Bytes, Message, Payload, Remembered, Step, StepArrivalKind, StepInput, StepOutput,
-    StepState, Timestamp,
-};
+use bridge_core::Timestamp;
 use bridge_runtime::RouteSpec;
 use bridge_trail::{
-    ArchiveQuery, ArchivedMessage, PayloadDigest, TextSearch, TrailGap, TrailPosition, TrailQuery,
+    ArchiveQuery, ArchivedMessage, GapCause, PayloadDigest, TrailGap, TrailPosition, TrailQuery,
 };
-use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::cursor::{ContentPosition, ContentStage, FindCursor, SearchProgress};
 use super::trail::SEARCH_LOCK_TIMEOUT;
-use super::{FoundMessage, FoundPage, MessageFilter};
+use super::{ContentFilter, FoundMessage, FoundPage, MessageFilter};
 use crate::{Control, ControlError, ControlShared};
 
 /// How long one page reads the archive.
@@ -40,15 +34,8 @@ const TIME_BUDGET: Duration = Duration::from_secs(1);
 const MAX_ORIGINALS: usize = 50;
 /// A page ends early when its originals have this many bytes (I34).
 const MAX_ORIGINAL_BYTES: u64 = 1 << 20;
-
-/// Selects messages by what they say. The default selects all.
-#[derive(Debug, Clone, Default)]
-pub struct ContentFilter {
-    text: Option<TextSearch>,
-    condition: Option<Arc<dyn Step>>,
-    /// On how many messages the condition has failed, and its first error.
-    failures: Arc<Mutex<(u64, Option<String>)>>,
-}
+/// The trail and the archive of one start of the bridge begin within this time.
+const SAME_START: Duration = Duration::from_secs(5);
 
 /// What one page of a search by content has found in the archive, and what it could not search.
 #[derive(Debug, Clone, Default)]
@@ -71,75 +58,6 @@ pub struct ArchiveSearch {
     pub problem: Option<String>,
     /// On how many messages the condition has failed, and its first error.
     pub failures: Option<(u64, String)>,
-}
-
-/// A condition remembers nothing.
-struct NoState;
-
-// === impl ContentFilter ===
-
-impl ContentFilter {
-    /// Selects the messages that contain `text`, and that the step `condition` lets pass.
-    pub fn new(text: Option<TextSearch>, condition: Option<Arc<dyn Step>>) -> Self {
-        Self {
-            text,
-            condition,
-            failures: Arc::default(),
-        }
-    }
-
-    /// The same filter, whose failures do not count for this one.
-    pub(crate) fn with_own_failures(&self) -> Self {
-        Self::new(self.text.clone(), self.condition.clone())
-    }
-
-    /// Whether the filter selects all messages.
-    pub const fn is_empty(&self) -> bool {
-        self.text.is_none() && self.condition.is_none()
-    }
-
-    pub(super) fn matches(&self, message: &Message, received: ArrivalTime) -> bool {
-        self.has_text(message) && self.meets_condition(message, received)
-    }
-
-    pub(crate) fn has_text(&self, message: &Message) -> bool {
-        self.text.as_ref().is_none_or(|text| text.matches(message))
-    }
-
-    fn meets_condition(&self, message: &Message, received: ArrivalTime) -> bool {
-        let Some(condition) = &self.condition else {
-            return true;
-        };
-        let input = StepInput {
-            topic: &message.topic,
-            headers: &message.properties.user_properties,
-            received,
-            arrival: StepArrivalKind::First,
-            payload: &Payload::new(message.payload.clone()),
-            is_revision: false,
-            work_left: &Cell::new(bridge_core::work_budget(message.payload.len())),
-        };
-        let output = condition.apply(&input, &mut NoState).inspect_err(|error| {
-            let (count, first) = &mut *self.failures.lock();
-            *count += 1;
-            first.get_or_insert_with(|| error.to_string());
-        });
-        matches!(output, Ok(StepOutput::Pass))
-    }
-
-    /// On how many messages the condition has failed since the last call, and its first error.
-    pub fn take_failures(&self) -> Option<(u64, String)> {
-        let (count, first) = std::mem::take(&mut *self.failures.lock());
-        Some((count, first?))
-    }
-}
-
-impl StepState for NoState {
-    fn recall(&mut self, _: &[u8]) -> Option<Remembered> {
-        None
-    }
-
-    fn remember(&mut self, _: &[u8], _: Bytes) {}
 }
 
 // === impl MessageFilter ===
@@ -170,7 +88,7 @@ impl MessageFilter {
             since: self.which.begins(),
             until: ends.into_iter().flatten().min(),
             clock,
-            text: self.content.text.clone(),
+            text: self.content.text_in_bytes(),
             ..ArchiveQuery::default()
         }
     }
@@ -194,9 +112,10 @@ pub(crate) fn selects_original<'a>(
         && which.topics.matches_either(&message.topic, None)
         && (which.key.is_none() || routes.into_iter().any(has_key))
         && (which.digest).is_none_or(|digest| digest == PayloadDigest::of(&message.payload))
-        && filter
-            .content
-            .meets_condition(message, which.clock.arrival(original.id, original.received))
+        && filter.content.matches_original(
+            original,
+            which.clock.arrival(original.id, original.received),
+        )
 }
 
 // === impl Control ===
@@ -296,6 +215,31 @@ impl Control {
 // === impl ControlShared ===
 
 impl ControlShared {
+    /// When the archive begins, and its gaps in the period of `query`. This call blocks the thread.
+    pub(crate) fn archive_gaps(
+        &self,
+        query: &ArchiveQuery,
+    ) -> io::Result<(Option<Timestamp>, Vec<TrailGap>)> {
+        let trail = &self.runtime.trail;
+        let (begins, mut gaps) = trail.archive().coverage(query)?;
+        // Nothing is missing before the beginning only if the trail shows that no message has come before it.
+        let before = TrailQuery {
+            since: query.since,
+            until: begins,
+            clock: query.clock.clone(),
+            ..TrailQuery::default()
+        };
+        let covers_it =
+            (trail.begins().zip(begins)).is_some_and(|(ran, kept)| ran.since(kept) < SAME_START);
+        let is_early = gaps
+            .iter()
+            .any(|gap| gap.cause == GapCause::BeforeBeginning);
+        if is_early && covers_it && trail.search(&before, 1)?.records.is_empty() {
+            gaps.retain(|gap| gap.cause != GapCause::BeforeBeginning);
+        }
+        Ok((begins, gaps))
+    }
+
     /// Reads the archive from `at` for one page, and moves `at` on. This call blocks the thread.
     fn search_archive(
         &self,

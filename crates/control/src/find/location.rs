@@ -70,7 +70,7 @@ impl MessageState {
     }
 
     /// The outcome that the trail records; `None` for a message that still waits.
-    pub(super) const fn end(self) -> Option<OutcomeKind> {
+    pub(crate) const fn end(self) -> Option<OutcomeKind> {
         match self {
             Self::InProgress | Self::Queued | Self::Deferred => None,
             Self::DeadLetter => Some(OutcomeKind::DeadLetter),

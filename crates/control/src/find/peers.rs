@@ -106,7 +106,8 @@ impl ControlShared {
         }
         let (mut next, began) = (Some(reached.0), Instant::now());
         while let Some(seq) = next {
-            if batch.found.len() >= most || began.elapsed() >= TIME_BUDGET {
+            if batch.found.len() >= most.min(batch.fitting() + 1) || began.elapsed() >= TIME_BUDGET
+            {
                 batch.next = SearchProgress::After(WaitingPosition::Peer(seq, None));
                 break;
             }
@@ -141,6 +142,7 @@ impl ControlShared {
                 let seq = entry.seq;
                 let place = self.location_at_peers(&binding, entry);
                 let found = self.found(&binding, stored, sent_to, place);
+                let found = found.with_payload(filter, stored);
                 let position = WaitingPosition::Peer(seq, Some(binding));
                 batch.found.push((found, position));
             }

@@ -10,7 +10,7 @@ use tokio::sync::OwnedMutexGuard;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
-use super::cursor::{FindCursor, SearchProgress};
+use super::cursor::FindCursor;
 use super::{FoundPage, MessageFilter, MessageState};
 use crate::{Control, ControlError};
 
@@ -99,12 +99,9 @@ impl Control {
         let is_of_store = filter.names_entries() || filter.state == Some(MessageState::DeadLetter);
         let end = filter.state.map(MessageState::end);
         let reads_trail = !is_of_store && end != Some(None) && !shared.runtime.trail.is_off();
-        let mut cursor = Some(FindCursor {
-            left: SearchProgress::End,
-            ..FindCursor::default()
-        });
+        let mut cursor = Some(FindCursor::default());
         while let Some(from) = cursor.take().filter(|_| table.room.is_some()) {
-            let mut page = self.locate(filter, PAGE_SIZE, Some(&from)).await?;
+            let mut page = self.locate_stored(filter, PAGE_SIZE, Some(&from)).await?;
             for found in std::mem::take(&mut page.messages) {
                 let is_in_trail = reads_trail
                     && found.place.state() == MessageState::DeadLetter
@@ -113,8 +110,7 @@ impl Control {
                     table.add(&found.topic, found.received, found.id);
                 }
             }
-            // The trail is read below, so the cursor must not return to it.
-            cursor = (page.next.take()).filter(|it| it.waiting != SearchProgress::End);
+            cursor = page.next.take();
             coverage.damaged += page.damaged;
             coverage.store_problem = page.store_problem.or(coverage.store_problem.take());
             (coverage.trail_is_off, coverage.trail_begins) = (page.trail_is_off, page.trail_begins);

@@ -115,7 +115,7 @@ impl ControlShared {
     }
 
     /// Waits until the trail has the records that all replicas have made so far. Returns `false` if this takes too long.
-    pub(super) async fn flush_trail(&self) -> bool {
+    pub(crate) async fn flush_trail(&self) -> bool {
         let written = tokio::join!(
             timeout(FLUSH_TIMEOUT, self.runtime.trail.flush()),
             timeout(
@@ -152,7 +152,7 @@ impl ControlShared {
         true
     }
 
-    async fn search_trail(
+    pub(crate) async fn search_trail(
         &self,
         query: TrailQuery,
         most: usize,
@@ -248,5 +248,6 @@ fn left(record: TrailRecord, clock: &ClockHistory) -> FoundMessage {
             digest: record.digest,
             dead_letter: entry.map(|(binding, seq)| EntryId::new(&binding, seq, record.id)),
         },
+        stored: None,
     }
 }

@@ -15,18 +15,20 @@
 //! of all replicas again, and reports what is left.
 
 mod entries;
+mod parts;
 mod selection;
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use bridge_core::{BoxFuture, MessageId, StoreError};
+use bridge_core::{BindingKey, BoxFuture, MessageId};
 use bridge_trail::{ArchiveQuery, ArchivedMessage, ErasedPart};
 use tokio::runtime::Handle;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
+use self::parts::StoredParts;
 use self::selection::{DeleteSelection, Originals, Undecided};
 use super::{JobId, JobObserver, JobState, JobStatus, JobTask};
 use crate::{Control, ControlError, ControlShared, MessageFilter};
@@ -85,6 +87,9 @@ pub struct DeletedCounts {
     pub dead_letters: u64,
     /// Messages of the archive.
     pub archived: u64,
+    /// How many of all these also have data that the selection does not match, such as that of another customer. They
+    /// are lists that a step splits, and parts of such lists that could not be told apart.
+    pub with_other_data: u64,
 }
 
 struct DeleteWorker {
@@ -148,37 +153,9 @@ impl Control {
             still_needed: BTreeSet::new(),
         };
         shared.run_job(job.clone(), observer, async move {
-            match spawn_blocking(move || worker.run(dry_run)).await {
-                Ok(Ok(())) => JobState::Done,
-                Ok(Err(ControlError::Stopping | ControlError::Store(StoreError::Closed))) => {
-                    JobState::Cancelled
-                }
-                Ok(Err(failure)) => JobState::Failed(failure),
-                Err(panic) => JobState::Failed(ControlError::Failed(panic.to_string())),
-            }
+            JobState::of_thread(spawn_blocking(move || worker.run(dry_run)).await)
         });
         Ok(job)
-    }
-
-    /// Removes deleted dead letters from the files or tables of the store.
-    ///
-    /// # Errors
-    ///
-    /// [`ControlError::NotScrubbed`], or [`ControlError::Stopping`] if the bridge is stopping.
-    pub async fn scrub(&self) -> Result<(), ControlError> {
-        let shared = self.running()?;
-        let scrubbed = shared.runtime.stopping.run_until_cancelled(shared.scrub());
-        scrubbed.await.ok_or(ControlError::Stopping)?.map(drop)
-    }
-}
-
-impl ControlShared {
-    /// Scrubs the store, and returns a note for each place that may still have copies.
-    pub(super) async fn scrub(&self) -> Result<Vec<String>, ControlError> {
-        let store = &self.runtime.store;
-        store.flush().await.map_err(ControlError::NotScrubbed)?;
-        let places = store.scrub().await.map_err(ControlError::NotScrubbed)?;
-        Ok(places.iter().map(|place| remains(place)).collect())
     }
 }
 
@@ -200,13 +177,16 @@ impl DeleteWorker {
         } else {
             self.require_binding()
         };
-        self.change(|job| job.matched = counts.total());
+        self.change(|job| {
+            job.matched = counts.total();
+            job.deleted.with_other_data = counts.with_other_data;
+        });
         if dry_run {
             self.change(|job| (job.deleted, job.done) = (counts, counts.total()));
             self.name_remains();
             return known;
         }
-        self.erase_originals(false)?;
+        self.erase_originals()?;
         // The entries that come from now on may have further originals.
         let erased = std::mem::take(&mut self.originals);
         let failed_at_peers = self.delete_at_peers();
@@ -220,7 +200,7 @@ impl DeleteWorker {
         self.fail("at_other_replica", left.max(failed_at_peers), why);
         // The store is scrubbed also if the archive fails.
         let archive = self.erase_archive();
-        let places = self.wait(self.shared.scrub())?;
+        let places = self.wait(self.scrub())?;
         if let Some(resend) = self.wait(self.shared.running_resend())?? {
             let why = format!(
                 "{resend} may have queued messages again; cancel it, and run the same delete again"
@@ -250,13 +230,13 @@ impl DeleteWorker {
         });
         // Only this replica knows which routes its own file lacks.
         self.require_keys();
-        self.erase_originals(false)?;
+        self.erase_originals()?;
         let erased = std::mem::take(&mut self.originals);
         self.delete_entries(&erased)?;
         self.wait(self.shared.runtime.store.flush())??;
         if self.originals.count() > 0 {
             self.flush_archive()?;
-            self.erase_originals(false)?;
+            self.erase_originals()?;
         }
         self.change(|job| job.matched = job.done + job.failed_messages());
         Ok(())
@@ -288,26 +268,49 @@ impl DeleteWorker {
     fn count(&mut self) -> Result<DeletedCounts, ControlError> {
         self.wait(self.shared.runtime.refresh_names())??;
         self.follow_redrives()?;
-        let mut archived = 0;
+        let (mut archived, mut lists) = (0, 0);
         if self.selection.uses_archive {
             self.flush_archive()?;
         }
         self.require_keys();
         if self.selection.searches_archive() {
-            archived = self.search_archive()?;
+            (archived, lists) = self.search_archive()?;
         }
         let counts = self.count_entries()?;
+        let why = "some payloads are not text, and no `decode` of their route can read them, so they may \
+                   contain the text in another form. They stay. Select them by their topic, or leave them out with one";
+        self.fail(
+            "not_text",
+            self.selection.filter.content.take_not_text(),
+            why,
+        );
         let failures = self.selection.filter.content.take_failures();
         // The error may quote a payload, and viewers read the notes.
         let why = "the expression fails on some messages, which stay; `find` with the same selection says \
-                   why. Select them with --text, or leave them out with a topic";
+                   why. Select them with --text or by their topic, or leave them out with a topic";
         self.fail(
             "expression_failed",
             failures.map_or(0, |(count, _)| count),
             why,
         );
-        archived += self.erase_originals(true)?;
-        Ok(DeletedCounts { archived, ..counts })
+        let (further, further_lists) = self.count_originals()?;
+        lists += further_lists;
+        if lists > 0 {
+            self.note(format!(
+                "other data: the archive loses each list as a whole, so a resend can no longer send its other parts ({lists})"
+            ));
+        }
+        if let parts @ 1.. = counts.with_other_data {
+            self.note(format!(
+                "other data: some stored messages go only because their list matches ({parts}). To keep \
+                 the other parts of a list, write the selection for one part"
+            ));
+        }
+        Ok(DeletedCounts {
+            archived: archived + further,
+            with_other_data: counts.with_other_data + lists,
+            ..counts
+        })
     }
 
     /// Reports that a selection by key may miss the messages of a route that is not in the file.
@@ -318,14 +321,26 @@ impl DeleteWorker {
         self.fail("unknown_keys", has_unknown_keys.into(), why);
     }
 
-    /// Counts the matches in the archive, and gives their ids to the selection.
-    fn search_archive(&mut self) -> Result<u64, ControlError> {
+    /// Counts the matches in the archive, and gives their ids and their parts to the selection. Returns the number of
+    /// matches, and of those that also have other parts.
+    fn search_archive(&mut self) -> Result<(u64, u64), ControlError> {
         let topology = self.shared.runtime.topology.current();
         let (mut found, selection) = (BTreeSet::new(), &self.selection);
-        let counted = self.pass(&selection.filter.archive_query(), true, &mut |original| {
+        let (mut parts, mut lists) = (StoredParts::default(), 0);
+        let counted = self.pass(&selection.archive_query(), true, &mut |original| {
             let is_selected = selection.selects_archived(&topology.routes, original);
             if is_selected && selection.follows_matches() && found.len() <= selection::MAX_IDS {
                 found.insert(original.id);
+            }
+            if is_selected && !selection.filter.content.is_empty() {
+                let splits = selection.split(original);
+                lists += u64::from(parts::have_other_data(&splits));
+                for split in splits
+                    .iter()
+                    .filter(|it| self.may_have_messages(&it.binding))
+                {
+                    parts.add(original.id, split);
+                }
             }
             is_selected
         })?;
@@ -334,8 +349,22 @@ impl DeleteWorker {
             job.looked_at += counted.looked_at;
         });
         selection::check_size(found.len())?;
-        self.selection.matches = found;
-        Ok(counted.erased)
+        selection::check_size(parts.len())?;
+        let archive = self.shared.runtime.trail.archive();
+        let coverage = archive.coverage(&ArchiveQuery::default());
+        let coverage = coverage.map_err(|error| ControlError::Archive(error.to_string()))?;
+        (self.selection.matches, self.selection.parts) = (found, parts);
+        self.selection.coverage = coverage;
+        Ok((counted.erased, lists))
+    }
+
+    /// Whether a binding has messages in its store or in memory, here or at another replica.
+    fn may_have_messages(&self, key: &BindingKey) -> bool {
+        let runtime = &self.shared.runtime;
+        let usage = runtime.store.usage(key);
+        usage.waiting() + usage.dead_letters.entries > 0
+            || self.shared.running_peers().is_some()
+            || (runtime.topology.binding(key)).is_some_and(|it| !it.in_memory().is_empty())
     }
 
     /// Reports those of these originals that the archive lacks.
@@ -375,34 +404,43 @@ impl DeleteWorker {
     /// A redriven message knows only its previous id. A search knows all.
     fn follow_redrives(&mut self) -> Result<(), ControlError> {
         if !self.selection.filter.which.ids.is_empty() {
-            let (control, mut by_id) = (Control::of(&self.shared), MessageFilter::default());
-            by_id.which.ids.clone_from(&self.selection.filter.which.ids);
-            let mut cursor = None;
-            loop {
-                let page = self.wait(control.locate(&by_id, 1_000, cursor.as_ref()))??;
-                let ids = &mut self.selection.filter.which.ids;
-                ids.extend(
-                    page.messages
-                        .iter()
-                        .filter_map(|found| found.cause.map(|_| found.id)),
-                );
-                cursor = page.next;
-                if cursor.is_none() {
-                    break;
-                }
-            }
+            let found = self.wait(self.shared.all_with_ids(&self.selection.filter.which.ids))??;
+            let redriven = found.iter().filter_map(|it| it.cause.map(|_| it.id));
+            self.selection.filter.which.ids.extend(redriven);
         }
         Ok(())
     }
 
-    /// Erases or counts the originals that only their entries lead to.
-    fn erase_originals(&self, dry_run: bool) -> Result<u64, ControlError> {
+    /// Counts the originals that only their entries lead to, and those of them that also have other parts.
+    fn count_originals(&self) -> Result<(u64, u64), ControlError> {
+        let (filter, mut lists) = (&self.selection.filter, 0);
+        let count = self.pass_originals(true, &mut |original| {
+            let splits = self.selection.split(original);
+            let has_several = splits.iter().any(|it| it.parts.len() > 1);
+            lists +=
+                u64::from(parts::have_other_data(&splits) || has_several && filter.names_entries());
+        })?;
+        Ok((count, lists))
+    }
+
+    /// Erases the originals that only their entries lead to.
+    fn erase_originals(&self) -> Result<(), ControlError> {
+        self.pass_originals(false, &mut |_| {}).map(drop)
+    }
+
+    fn pass_originals(
+        &self,
+        dry_run: bool,
+        each: &mut dyn FnMut(&ArchivedMessage),
+    ) -> Result<u64, ControlError> {
         let Some(period) = self.originals.period() else {
             return Ok(0);
         };
         let topology = self.shared.runtime.topology.current();
         let part = self.pass(&period, dry_run, &mut |it| {
-            self.originals.contains(it) && !self.selection.selects_archived(&topology.routes, it)
+            let is_further = self.originals.contains(it)
+                && !self.selection.selects_archived(&topology.routes, it);
+            is_further.then(|| each(it)).is_some()
         })?;
         Ok(part.erased)
     }
@@ -412,7 +450,7 @@ impl DeleteWorker {
             return Ok(());
         }
         self.flush_archive()?;
-        self.erase_originals(false)?;
+        self.erase_originals()?;
         if !self.selection.searches_archive() {
             return Ok(());
         }
@@ -511,20 +549,21 @@ impl DeleteWorker {
         self.shared.change_job(self.id, change);
     }
 
+    /// Scrubs the store, and returns a note for each place that may still have copies.
+    async fn scrub(&self) -> Result<Vec<String>, ControlError> {
+        let store = &self.shared.runtime.store;
+        store.flush().await.map_err(ControlError::NotScrubbed)?;
+        let places = store.scrub().await.map_err(ControlError::NotScrubbed)?;
+        Ok(places.iter().map(|place| remains(place)).collect())
+    }
+
     fn note(&self, note: String) {
-        self.change(|job| {
-            if !job.notes.contains(&note) {
-                job.notes.push(note);
-            }
-        });
+        self.shared.note_job(self.id, note);
     }
 
     /// Reports selected messages that stay, if there are any.
     fn fail(&self, outcome: &'static str, count: u64, why: &str) {
-        if count > 0 {
-            self.change(|job| *job.failed.entry(outcome).or_default() += count);
-            self.note(format!("{outcome}: {why}"));
-        }
+        self.shared.fail_job(self.id, outcome, count, why);
     }
 }
 

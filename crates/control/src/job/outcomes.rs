@@ -75,6 +75,9 @@ impl OutcomeWatch {
     /// Counts the next outcome, and returns how long it took; `None` if no message is watched.
     pub(super) async fn next(&mut self) -> Option<Duration> {
         let (result, took) = self.waiting.next().await?;
+        if let Some(WatchResult::Dead(_, _, reason)) = result {
+            self.shared.note_job(self.job, format!("refused: {reason}"));
+        }
         self.shared.change_job(self.job, |job| match result {
             Some(WatchResult::Delivered) => job.outcomes.delivered += 1,
             Some(WatchResult::Dead(..)) => job.outcomes.refused += 1,

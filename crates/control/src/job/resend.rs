@@ -153,7 +153,7 @@ impl ControlShared {
         let state = self.runtime.recorder().filter(|_| !resend.dry_run);
         let keeper = RecordKeeper::new(state.map(|it| it.state().clone()), id, record);
         if let Err(error) = keeper.claim(stored).await {
-            self.jobs().retain(|(job, _)| job.id != id);
+            self.forget_job(id);
             return Err(error);
         }
         let mut worker = ResendWorker::new(self, id, queue, &resend);

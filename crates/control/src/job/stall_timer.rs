@@ -13,6 +13,8 @@ const MIN_RETRY_DELAY: Duration = Duration::from_millis(100);
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(5);
 /// How long the job waits for a binding at which nothing moves.
 const STALL_TIMEOUT: Duration = Duration::from_secs(600);
+/// While a call waits for a redrive, the job gives up after this many retries, which take three seconds.
+const RETRIES_OF_CALL: u32 = 5;
 
 /// How long a job has waited for one binding since something last moved there.
 #[derive(Debug, Default)]
@@ -38,6 +40,12 @@ impl StallTimer {
         let wait = MIN_RETRY_DELAY.saturating_mul(1 << (*tries).min(16));
         *tries = tries.saturating_add(1);
         (now.saturating_sub(*since) < STALL_TIMEOUT).then_some(wait.min(MAX_RETRY_DELAY))
+    }
+
+    /// Whether nothing has moved for longer than a call waits.
+    pub(super) fn is_too_long_for_call(&self) -> bool {
+        self.held_up
+            .is_some_and(|(_, tries)| tries > RETRIES_OF_CALL)
     }
 }
 

@@ -1,4 +1,4 @@
-//! Redriving and deleting many dead letters with jobs: what they move, what holds them up, and how
+//! Redriving many dead letters with jobs: what they move, what holds them up, and how
 //! they end.
 
 use std::collections::BTreeMap;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_control::{
-    DeadLetterFilter, EntryOutcome, JobKind, JobStall, JobState, JobStatus, RedriveOptions,
+    DeadLetterFilter, EntryOutcome, JobStall, JobState, JobStatus, RedriveAnswer, RedriveOptions,
     Selection,
 };
 use bridge_core::{ManualClock, Seq, StoreError, Timestamp};
@@ -14,7 +14,7 @@ use bridge_runtime::{DeliveryMode, OnFull};
 use bridge_runtime_fixture::{NOT_WAITED, Setup, SinkReply, key, wait_until};
 use tokio::time::Instant;
 
-use crate::controlled::{Controlled, StartControlled as _};
+use crate::controlled::{Controlled, ShortCalls as _, StartControlled as _, redrive_of};
 
 /// A binding that has refused `count` messages, and whose destination now accepts everything.
 pub(crate) async fn refused(count: usize) -> Controlled {
@@ -56,9 +56,7 @@ async fn i21_a_job_redrives_each_entry_once_even_if_it_is_refused_again() {
         }
     });
     let control = fixture.control();
-    let job = control
-        .start_job(JobKind::Redrive, DeadLetterFilter::default())
-        .unwrap();
+    let job = control.start_job(DeadLetterFilter::default()).unwrap();
     assert_eq!((job.among, &job.state), (500, &JobState::Running));
     let job = ended(&fixture, &job).await;
     assert_eq!(job.state, JobState::Done);
@@ -105,9 +103,9 @@ async fn one_of_two_is_cut(clock: Option<&Arc<ManualClock>>) -> Controlled {
     fixture
 }
 
-fn begin(fixture: &Controlled, kind: JobKind) -> JobStatus {
+fn begin(fixture: &Controlled) -> JobStatus {
     let control = fixture.control();
-    let job = control.start_job(kind, DeadLetterFilter::default());
+    let job = control.start_job(DeadLetterFilter::default());
     job.unwrap()
 }
 
@@ -134,7 +132,7 @@ fn counts(job: &JobStatus) -> (u64, u64, u64, u64) {
 #[tokio::test(start_paused = true)]
 async fn a_job_goes_on_at_other_bindings_while_one_is_held_up_and_comes_back() {
     let fixture = one_of_two_is_cut(None).await;
-    let job = begin(&fixture, JobKind::Redrive);
+    let job = begin(&fixture);
     is_held_up(&fixture, &job, &[("b0", "queue_full")]).await;
     fixture.waits(1, (0, 0, 0)).await;
     assert_eq!(fixture.sinks[1].accepted(), (0..50).collect::<Vec<_>>());
@@ -162,7 +160,7 @@ async fn a_job_goes_on_at_other_bindings_while_one_is_held_up_and_comes_back() {
 async fn a_job_skips_entries_after_ten_minutes_without_progress_and_counts_them_by_reason() {
     let clock = Arc::new(ManualClock::new(Timestamp::from_millis(1_764_486_000_000)));
     let fixture = one_of_two_is_cut(Some(&clock)).await;
-    let job = begin(&fixture, JobKind::Redrive);
+    let job = begin(&fixture);
     let held_up = || now(&fixture, &job).held_up.remove(&key("b0"));
     wait_until("the first is held up", || held_up().is_some()).await;
     let JobStall { by, since } = held_up().unwrap();
@@ -198,22 +196,20 @@ async fn a_job_skips_entries_after_ten_minutes_without_progress_and_counts_them_
 
 #[tokio::test(start_paused = true)]
 async fn a_store_that_fails_for_a_while_is_waited_for() {
-    for kind in [JobKind::Redrive, JobKind::Delete] {
-        let fixture = refused(100).await;
-        fixture.store.fail(true);
-        let job = begin(&fixture, kind);
-        is_held_up(&fixture, &job, &[("b0", "store_failed")]).await;
-        assert_eq!(now(&fixture, &job).failed, BTreeMap::new());
-        fixture.store.fail(false);
-        let job = ended(&fixture, &job).await;
-        assert_eq!(
-            (&job.state, counts(&job)),
-            (&JobState::Done, (100, 100, 100, 100))
-        );
-        assert!(job.failed.is_empty() && job.held_up.is_empty(), "{job:?}");
-        fixture.waits(0, (0, 0, 0)).await;
-        fixture.ledger_balances(0).await;
-    }
+    let fixture = refused(100).await;
+    fixture.store.fail(true);
+    let job = begin(&fixture);
+    is_held_up(&fixture, &job, &[("b0", "store_failed")]).await;
+    assert_eq!(now(&fixture, &job).failed, BTreeMap::new());
+    fixture.store.fail(false);
+    let job = ended(&fixture, &job).await;
+    assert_eq!(
+        (&job.state, counts(&job)),
+        (&JobState::Done, (100, 100, 100, 100))
+    );
+    assert!(job.failed.is_empty() && job.held_up.is_empty(), "{job:?}");
+    fixture.waits(0, (0, 0, 0)).await;
+    fixture.ledger_balances(0).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -224,7 +220,7 @@ async fn an_entry_that_the_store_can_never_move_is_counted_at_once() {
         place: "the test".into(),
     };
     fixture.store.fail_moves(Some(damaged));
-    let job = ended(&fixture, &begin(&fixture, JobKind::Redrive)).await;
+    let job = ended(&fixture, &begin(&fixture)).await;
     assert_eq!(
         (&job.state, counts(&job)),
         (&JobState::Done, (100, 100, 100, 0))
@@ -245,9 +241,10 @@ async fn a_job_survives_a_short_read_failure_and_fails_after_a_long_one() {
     };
     let both = [("b0", "store_failed"), ("b1", "store_failed")];
     fixture.store.fail_reads(Some(broken.clone()));
-    let job = begin(&fixture, JobKind::Delete);
+    let job = begin(&fixture);
     is_held_up(&fixture, &job, &both).await;
     fixture.store.fail_reads(None);
+    fixture.sink().connect();
     let passes = || {
         clock.advance(Duration::from_millis(100));
         now(&fixture, &job).state != JobState::Running
@@ -261,7 +258,7 @@ async fn a_job_survives_a_short_read_failure_and_fails_after_a_long_one() {
 
     let fixture = one_of_two_is_cut(Some(&clock)).await;
     fixture.store.fail_reads(Some(broken.clone()));
-    let job = begin(&fixture, JobKind::Delete);
+    let job = begin(&fixture);
     is_held_up(&fixture, &job, &both).await;
     wait_until("its end", || {
         clock.advance(Duration::from_secs(60));
@@ -276,7 +273,7 @@ async fn a_job_survives_a_short_read_failure_and_fails_after_a_long_one() {
 #[tokio::test(start_paused = true)]
 async fn a_job_that_is_held_up_can_be_cancelled() {
     let fixture = one_of_two_is_cut(None).await;
-    let job = begin(&fixture, JobKind::Redrive);
+    let job = begin(&fixture);
     fixture.waits(0, (5, 0, 45)).await;
     fixture.waits(1, (0, 0, 0)).await;
     is_held_up(&fixture, &job, &[("b0", "queue_full")]).await;
@@ -287,8 +284,10 @@ async fn a_job_that_is_held_up_can_be_cancelled() {
     assert_eq!((&job.state, job.done), (&JobState::Cancelled, 55));
     assert!(job.held_up.is_empty());
     assert_eq!(fixture.waiting(0), (5, 0, 45));
-    let job = ended(&fixture, &begin(&fixture, JobKind::Delete)).await;
-    assert_eq!((job.state, job.done), (JobState::Done, 45));
+    let rest = control
+        .delete(Selection::All(DeadLetterFilter::default()))
+        .await;
+    assert_eq!(rest.unwrap().len(), 45);
     fixture.ledger_balances(0).await;
 }
 
@@ -296,7 +295,7 @@ async fn a_job_that_is_held_up_can_be_cancelled() {
 async fn a_job_on_a_disk_that_does_not_answer_can_be_cancelled() {
     let fixture = refused(100).await;
     fixture.store.answer_moves(false);
-    let job = begin(&fixture, JobKind::Redrive);
+    let job = begin(&fixture);
     wait_until("it has read", || now(&fixture, &job).matched == 100).await;
     fixture.control().cancel_job(job.id).unwrap();
     let job = ended(&fixture, &job).await;
@@ -310,37 +309,32 @@ async fn a_job_on_a_disk_that_does_not_answer_can_be_cancelled() {
 
 #[tokio::test(start_paused = true)]
 async fn a_job_that_is_cancelled_counts_what_was_answered_of_its_last_batch() {
-    for (kind, left) in [(JobKind::Redrive, 32), (JobKind::Delete, 0)] {
-        let fixture = refused(100).await;
-        let before = fixture.store.moves();
-        fixture.store.answer_moves_up_to(before + 10);
-        let job = begin(&fixture, kind);
-        wait_until("a batch is asked for, and ten are answered", || {
-            let moved = Some(("outcome", "moved"));
-            let answered = match kind {
-                JobKind::Redrive => fixture.metric("redrive_total", 0, moved),
-                JobKind::Delete => fixture.metric("dead_letters_deleted_total", 0, None),
-            };
-            (fixture.store.moves(), answered) == (before + 32, 10)
-        })
-        .await;
-        fixture.control().cancel_job(job.id).unwrap();
-        let job = ended(&fixture, &job).await;
-        assert_eq!((&job.state, job.done), (&JobState::Cancelled, 10));
-        assert_eq!(job.failed, BTreeMap::from([("unanswered", 22)]), "{job:?}");
-        // These entries are moved, and no others.
-        fixture.store.answer_moves(true);
-        fixture.waits(0, (0, 0, 68)).await;
-        assert_eq!(fixture.sink().accepted(), (0..left).collect::<Vec<_>>());
-        fixture.ledger_balances(0).await;
-        assert_eq!(fixture.store.moves(), before + 32);
-    }
+    let fixture = refused(100).await;
+    let before = fixture.store.moves();
+    fixture.store.answer_moves_up_to(before + 10);
+    let job = begin(&fixture);
+    wait_until("a batch is asked for, and ten are answered", || {
+        let moved = Some(("outcome", "moved"));
+        let answered = fixture.metric("redrive_total", 0, moved);
+        (fixture.store.moves(), answered) == (before + 32, 10)
+    })
+    .await;
+    fixture.control().cancel_job(job.id).unwrap();
+    let job = ended(&fixture, &job).await;
+    assert_eq!((&job.state, job.done), (&JobState::Cancelled, 10));
+    assert_eq!(job.failed, BTreeMap::from([("unanswered", 22)]), "{job:?}");
+    // These entries are moved, and no others.
+    fixture.store.answer_moves(true);
+    fixture.waits(0, (0, 0, 68)).await;
+    assert_eq!(fixture.sink().accepted(), (0..32).collect::<Vec<_>>());
+    fixture.ledger_balances(0).await;
+    assert_eq!(fixture.store.moves(), before + 32);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_stop_does_not_wait_for_a_job_that_is_held_up() {
     let fixture = one_of_two_is_cut(None).await;
-    let job = begin(&fixture, JobKind::Redrive);
+    let job = begin(&fixture);
     is_held_up(&fixture, &job, &[("b0", "queue_full")]).await;
     let begun = Instant::now();
     let (_, _, unsettled) = fixture.stop().await;
@@ -355,7 +349,7 @@ async fn messages_that_arrive_during_a_job_bypass_the_queue_and_keep_their_order
         500,
     )
     .await;
-    let job = begin(&fixture, JobKind::Redrive);
+    let job = begin(&fixture);
     let mut arrived = Vec::new();
     while now(&fixture, &job).state == JobState::Running {
         arrived.push(fixture.source.arrive("live"));
@@ -379,12 +373,15 @@ async fn messages_that_arrive_during_a_large_redrive_go_through_the_queue() {
     // The first redriven messages stay unanswered, and the others make the queue long.
     fixture.sink().policy(|_| SinkReply::Hold);
     let control = fixture.control();
+    control.pause(&key("b0")).unwrap();
     let all = Selection::Matching {
         filter: DeadLetterFilter::default(),
         limit: 1_000,
     };
     let redriven = control.redrive(all, RedriveOptions::default()).await;
     assert_eq!(redriven.unwrap().len(), 1_000);
+    control.resume(&key("b0")).unwrap();
+    wait_until("the first are sent", || fixture.sink().offered() > 1_000).await;
     // The source is acknowledged although the destination accepts nothing.
     fixture.source.arrive_many(3, "live");
     fixture.acknowledges(1_003).await;
@@ -394,4 +391,67 @@ async fn messages_that_arrive_during_a_large_redrive_go_through_the_queue() {
     fixture.waits(0, (0, 0, 0)).await;
     assert_eq!(fixture.sink().accepted(), (0..1_003).collect::<Vec<_>>());
     fixture.ledger_balances(0).await;
+}
+
+async fn call(fixture: &Controlled) -> RedriveAnswer {
+    let (control, all) = (fixture.control(), redrive_of(DeadLetterFilter::default()));
+    control
+        .redrive_or_start_job(all, Arc::new(()))
+        .await
+        .unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn i23_a_call_waits_for_room_only_where_the_destination_takes_messages() {
+    let fixture = one_of_two_is_cut(None).await;
+
+    let RedriveAnswer::Ended { results, .. } = call(&fixture).await else {
+        panic!("it has become a job");
+    };
+
+    let mut counts = BTreeMap::new();
+    for result in results {
+        let name = format!("{} {}", result.id.binding.binding, result.outcome.as_str());
+        *counts.entry(name).or_insert(0) += 1;
+    }
+    let expected = [("b0 moved", 5), ("b0 queue_full", 45), ("b1 moved", 50)];
+    assert_eq!(
+        counts,
+        expected
+            .map(|(name, count)| (name.to_owned(), count))
+            .into()
+    );
+    assert_eq!(fixture.control().jobs().unwrap(), []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn i21_a_call_that_takes_long_continues_as_a_job_and_moves_each_entry_once() {
+    let fixture = refused(100).await;
+    fixture.store.answer_moves_up_to(fixture.store.moves() + 40);
+
+    let RedriveAnswer::Job(job) = call(&fixture).await else {
+        panic!("the call has not waited for the store");
+    };
+
+    assert_eq!(now(&fixture, &job).done, 32);
+    fixture.store.answer_moves(true);
+    let job = ended(&fixture, &job).await;
+    assert_eq!(
+        (job.state_name(), job.done, job.outcomes.delivered),
+        ("done", 100, 100)
+    );
+    assert_eq!(fixture.sink().accepted(), (0..100).collect::<Vec<_>>());
+    fixture.ledger_balances(0).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn i41_a_call_for_more_dead_letters_than_it_can_list_leaves_none_out() {
+    let count = bridge_control::MAX_PER_CALL + 1;
+    let fixture = refused(count).await;
+
+    let RedriveAnswer::Job(job) = call(&fixture).await else {
+        panic!("the call has ended");
+    };
+
+    assert_eq!(ended(&fixture, &job).await.done, count as u64);
 }

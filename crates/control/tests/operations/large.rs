@@ -4,7 +4,10 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use bridge_control::{DeadLetterFilter, JobKind, JobState, MatchCount};
+use bridge_control::{
+    Control, ControlError, DeadLetterFilter, DeleteRole, Deletion, JobState, JobStatus, MatchCount,
+    MessageFilter, MessageState,
+};
 use bridge_core::{
     DeadLetterInfo, DeliveryStore, Message, MessageId, MessageStage, Placement, PutTarget, Reason,
     ReasonCode, StoredMessage, Timestamp, Topic, TopicFilter,
@@ -12,7 +15,7 @@ use bridge_core::{
 use bridge_runtime::DeliveryMode;
 use bridge_runtime_fixture::{Disk, Setup, name, queue_key, wait_until};
 
-use crate::controlled::{Controlled, StartControlled as _};
+use crate::controlled::{Controlled, ShortCalls as _, StartControlled as _};
 
 /// Puts `count` dead letters of 256 bytes into each of `bindings` bindings, one per second, with
 /// four reasons in turn.
@@ -218,8 +221,8 @@ fn say(what: &str, times: &[Duration]) {
     );
 }
 
-/// Measures how a job of `kind` with 100,000 dead letters affects live messages.
-async fn beside_a_job(kind: JobKind) {
+/// Measures how a job with 100,000 dead letters affects live messages.
+async fn beside_a_job(start: impl FnOnce(&Control) -> Result<JobStatus, ControlError>) {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .data(Disk::real())
         .start_controlled();
@@ -229,18 +232,15 @@ async fn beside_a_job(kind: JobKind) {
     say("without a job", &before);
     let control = fixture.control();
     let began = Instant::now();
-    let job = control
-        .start_job(kind, DeadLetterFilter::default())
-        .unwrap();
+    let job = start(&control).unwrap();
     let during = latencies(&fixture, |_| {
         control.job(job.id).unwrap().unwrap().state != JobState::Running
     })
     .await;
-    say(&format!("with a {}", kind.as_str()), &during);
+    say("with a job", &during);
     let ratio = |percent| at(&during, percent).as_secs_f64() / at(&before, percent).as_secs_f64();
     println!(
-        "with a {} / without: p50 {:.2}, p90 {:.2}, p99 {:.2}",
-        kind.as_str(),
+        "with a job / without: p50 {:.2}, p90 {:.2}, p99 {:.2}",
         ratio(50),
         ratio(90),
         ratio(99)
@@ -258,11 +258,21 @@ async fn beside_a_job(kind: JobKind) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long suite: it measures a latency beside a job of 100,000 entries"]
 async fn a_job_of_100_000_redrives_leaves_live_traffic_its_latency() {
-    beside_a_job(JobKind::Redrive).await;
+    beside_a_job(|control| control.start_job(DeadLetterFilter::default())).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long suite: it measures a latency beside a job of 100,000 entries"]
 async fn a_job_of_100_000_deletes_leaves_live_traffic_its_latency() {
-    beside_a_job(JobKind::Delete).await;
+    let deletion = Deletion {
+        filter: MessageFilter {
+            state: Some(MessageState::DeadLetter),
+            ..MessageFilter::default()
+        },
+        about: "dead letters".to_owned(),
+        keeps_archive: true,
+        dry_run: false,
+        role: DeleteRole::Whole(None),
+    };
+    beside_a_job(|control| control.delete_messages(deletion, std::sync::Arc::new(()))).await;
 }

@@ -3,9 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_control::{
-    DeadLetterFilter, EntryId, JobKind, JobState, MatchCount, RedriveOptions, Selection,
-};
+use bridge_control::{DeadLetterFilter, EntryId, JobState, MatchCount, RedriveOptions, Selection};
 use bridge_core::{
     DeadLetterInfo, DeliveryStore, Message, MessageId, MessageStage, Placement, PutTarget, Reason,
     ReasonCode, Seq, StoredMessage, Timestamp, Topic, TopicFilter,
@@ -13,7 +11,7 @@ use bridge_core::{
 use bridge_runtime::DeliveryMode;
 use bridge_runtime_fixture::{Disk, Setup, key, name, queue_key};
 
-use crate::controlled::{Controlled, StartControlled as _};
+use crate::controlled::{Controlled, ShortCalls as _, StartControlled as _};
 use crate::job::ended;
 
 const REASONS: [Reason; 4] = [
@@ -180,7 +178,7 @@ async fn a_job_for_one_reason_reads_no_other_dead_letters() {
         reason: Some(Reason::Expired),
         ..DeadLetterFilter::default()
     };
-    let job = control.start_job(JobKind::Delete, filter).unwrap();
+    let job = control.start_job(filter).unwrap();
     let job = ended(&fixture, &job).await;
     assert_eq!(job.state, JobState::Done);
     assert_eq!(

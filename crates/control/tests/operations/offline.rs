@@ -3,14 +3,16 @@
 use std::sync::Arc;
 
 use bridge_control::{
-    Control, Controller, DeadLetterFilter, EntryOutcome, JobKind, JobState, JobStatus,
-    RedriveOptions, Selection,
+    Control, Controller, DeadLetterFilter, EntryOutcome, JobState, JobStatus, RedriveOptions,
+    Selection,
 };
 use bridge_core::{DeliveryStore, View};
 use bridge_queue::Journal;
 use bridge_runtime::{DeliveryMode, OfflineRuntime, OnFull, RouteSpec, Trail};
 use bridge_runtime_fixture::{Disk, Setup, SinkReply, key, name, queue_key};
 use bridge_testkit::TokioClock;
+
+use crate::controlled::ShortCalls as _;
 
 const MODE: DeliveryMode = DeliveryMode::StoreAndForward;
 
@@ -67,9 +69,9 @@ fn words(results: &[bridge_control::EntryResult]) -> Vec<&'static str> {
     words.collect()
 }
 
-async fn ended(at_rest: &AtRest, kind: JobKind, filter: DeadLetterFilter) -> JobStatus {
+async fn ended(at_rest: &AtRest, filter: DeadLetterFilter) -> JobStatus {
     let control = at_rest.control();
-    let id = control.start_job(kind, filter).unwrap().id;
+    let id = control.start_job(filter).unwrap().id;
     let deadline = tokio::time::Instant::now() + std::time::Duration::from_secs(20);
     loop {
         let job = control.job(id).unwrap().unwrap();
@@ -132,7 +134,7 @@ async fn i13_an_offline_job_respects_the_queue_bounds_and_does_not_wait_for_room
     let mut data = a_folder().await;
     // A job leaves half of the bounds for new messages.
     let route = Setup::new(MODE).bindings(2).adjust(|spec| {
-        spec.queue.max_entries = if spec.name == name("b0") { 4 } else { 8 };
+        spec.queue.max_entries = if spec.name == name("b0") { 8 } else { 9 };
         spec.queue.on_full = OnFull::DropOldest;
     });
     let (at_rest, journal) = at_rest(&mut data, route.route());
@@ -140,7 +142,7 @@ async fn i13_an_offline_job_respects_the_queue_bounds_and_does_not_wait_for_room
     let control = at_rest.control();
     let results = control.redrive(matching(of("b0")), options).await.unwrap();
     assert_eq!(words(&results), ["moved", "moved", "queue_full"]);
-    let job = ended(&at_rest, JobKind::Redrive, of("b1")).await;
+    let job = ended(&at_rest, of("b1")).await;
     assert_eq!((job.state, job.done), (JobState::Done, 2));
     assert_eq!(job.failed, [("queue_full", 1)].into());
     for binding in ["b0", "b1"] {
@@ -162,8 +164,8 @@ async fn i22_dead_letters_of_a_removed_binding_can_be_deleted_offline_but_not_re
         let gone = result.id.binding == key("b1");
         assert_eq!(gone, result.outcome == EntryOutcome::BindingNotFound);
     }
-    let job = ended(&at_rest, JobKind::Delete, of("b1")).await;
-    assert_eq!((job.state, job.done), (JobState::Done, 3));
+    let deleted = at_rest.control().delete(matching(of("b1"))).await.unwrap();
+    assert_eq!(words(&deleted), ["deleted"; 3]);
     at_rest.end().await.unwrap();
     assert_eq!(journal.usage(&queue_key("b1")).dead_letters.entries, 0);
     let limit = bridge_core::ReadLimit {

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bridge_control::{
-    ControlError, DeadLetterFilter, EntryId, EntryOutcome, JobKind, MatchCount, RedriveOptions,
+    ControlError, DeadLetterFilter, EntryId, EntryOutcome, MatchCount, RedriveOptions,
     RedriveVerdict, Selection,
 };
 use bridge_core::{
@@ -15,7 +15,7 @@ use bridge_runtime::{DeliveryMode, OnDeadLettersFull, OnExpired, OnFull};
 use bridge_runtime_fixture::{Setup, SinkReply, name, wait_until};
 use bridge_testkit::TokioClock;
 
-use crate::controlled::{Controlled, StartControlled as _};
+use crate::controlled::{Controlled, ShortCalls as _, StartControlled as _};
 use crate::job::ended;
 
 const WAIT: RedriveOptions = RedriveOptions {
@@ -180,7 +180,7 @@ async fn i21_in_a_concurrent_redrive_and_delete_exactly_one_gets_each_entry() {
 
 #[tokio::test(start_paused = true)]
 async fn i13_a_redrive_is_not_refused_for_room_that_is_counted_twice() {
-    let setup = Setup::new(DeliveryMode::StoreAndForward).queue(10, OnFull::DropOldest);
+    let setup = Setup::new(DeliveryMode::StoreAndForward).queue(20, OnFull::DropOldest);
     let fixture = with_dead_letters(setup, 0, 10).await;
     fixture.sink().cut();
     fixture.is_in(0, "link_down").await;
@@ -223,6 +223,7 @@ async fn a_redrive_that_is_refused_again_says_so() {
                 Some(RedriveVerdict::Refused {
                     reason,
                     dead_letter,
+                    ..
                 }),
             ..
         } = result.outcome
@@ -336,7 +337,7 @@ async fn i22_what_a_removed_binding_left_is_listed_kept_and_can_be_deleted() {
 
 #[tokio::test(start_paused = true)]
 async fn i13_a_dead_letter_stays_if_its_redrive_finds_the_queue_full() {
-    let setup = Setup::new(DeliveryMode::StoreAndForward).queue(2, OnFull::DropOldest);
+    let setup = Setup::new(DeliveryMode::StoreAndForward).queue(4, OnFull::DropOldest);
     let fixture = setup.start_controlled();
     fixture.sink().policy(|_| SinkReply::Refuse(0x99));
     fixture.go_live().await;
@@ -400,7 +401,7 @@ async fn i08_an_expired_dead_letter_is_not_redriven_and_stays() {
         assert!(!results[0].outcome.is_success());
     }
     fixture.waits(0, (0, 0, 1)).await;
-    let job = control.start_job(JobKind::Redrive, DeadLetterFilter::default());
+    let job = control.start_job(DeadLetterFilter::default());
     let job = ended(&fixture, &job.unwrap()).await;
     assert_eq!((job.matched, job.done), (1, 0));
     assert_eq!(job.failed, [("expired", 1)].into());

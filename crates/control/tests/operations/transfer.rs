@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use bridge_control::{
     Control, ControlError, DeadLetterFilter, DeadLetterImport, EntryId, EntryOutcome, InjectTarget,
-    JobKind, MatchCount, RedriveOptions, Selection,
+    MatchCount, RedriveOptions, Selection,
 };
 use bridge_core::Message;
 use bridge_runtime::DeliveryMode;
 use bridge_runtime_fixture::{Fixture, NOT_WAITED, Setup, key, name, wait_until};
 use tokio::time::Instant;
 
-use crate::controlled::StartControlled as _;
+use crate::controlled::{ShortCalls as _, StartControlled as _};
 use crate::job::{ended, refused};
 
 /// The readable entries of an export, ready to be imported.
@@ -37,8 +37,10 @@ async fn an_export_can_be_imported_and_a_second_import_changes_nothing() {
     let filter = DeadLetterFilter::default();
     let mut imports = exported(&control, &filter).await;
     assert_eq!(imports.len(), 20);
-    let job = control.start_job(JobKind::Delete, filter.clone()).unwrap();
-    ended(&fixture, &job).await;
+    control
+        .delete(Selection::All(filter.clone()))
+        .await
+        .unwrap();
     imports[19].binding = key("gone");
     let outcomes = control
         .importer()
@@ -68,7 +70,7 @@ async fn an_export_can_be_imported_and_a_second_import_changes_nothing() {
         MatchCount::Exact(19)
     );
     fixture.ledger_balances(0).await;
-    let job = control.start_job(JobKind::Redrive, filter).unwrap();
+    let job = control.start_job(filter).unwrap();
     ended(&fixture, &job).await;
     fixture.waits(0, (0, 0, 0)).await;
     assert_eq!(fixture.sink().accepted(), (0..19).collect::<Vec<_>>());

@@ -9,7 +9,7 @@ use bridge_core::Timestamp;
 use bridge_trail::{GapCause, OperatorAction, Trail};
 
 use super::messages::hints;
-use super::selection::read;
+use super::selection::{invalid, read};
 use crate::app::AppState;
 use crate::auth::{PASSED_ON, Principal};
 use crate::problem::{Problem, ProblemDetails};
@@ -18,6 +18,29 @@ use crate::types::{ActionPage, ActionQuery, ActionView, MAX_PAGE_SIZE};
 
 /// The default size of a page.
 const DEFAULT_PAGE_SIZE: u64 = 100;
+/// Each action that the trail can have. `purge` is from earlier releases.
+const ACTIONS: [&str; 20] = [
+    "cancel",
+    "delete",
+    "export",
+    "give-up",
+    "import",
+    "inject",
+    "leave",
+    "pause",
+    "purge",
+    "read",
+    "reassign",
+    "reconnect",
+    "redrive",
+    "reload",
+    "resend",
+    "resume",
+    "resync",
+    "search",
+    "tap with payloads",
+    "try",
+];
 
 /// List who did what, the newest first: every change, and every reading of payloads.
 #[utoipa::path(
@@ -52,6 +75,16 @@ pub(crate) async fn list(
     let limit = query.take("limit", count(1, MAX_PAGE_SIZE))?;
     let limit = usize::try_from(limit.unwrap_or(DEFAULT_PAGE_SIZE)).unwrap_or(usize::MAX);
     query.end()?;
+    if asked
+        .action
+        .as_deref()
+        .is_some_and(|it| !ACTIONS.contains(&it))
+    {
+        return Err(invalid(
+            "action",
+            &format!("it must be one of: {}", ACTIONS.join(", ")),
+        ));
+    }
     let time = |text: &str| instant(text, app.clock.wall());
     let since = read("since", asked.since.as_ref(), time)?;
     let until = read("until", asked.until.as_ref(), time)?;

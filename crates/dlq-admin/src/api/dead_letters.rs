@@ -1,8 +1,8 @@
 //! Lists and shows dead letters.
 
-pub(crate) mod change;
 pub(crate) mod export;
 pub(crate) mod import;
+pub(crate) mod redrive;
 pub(crate) mod redriven;
 mod view;
 

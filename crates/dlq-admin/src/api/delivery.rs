@@ -311,9 +311,20 @@ pub(crate) fn why(verdict: Option<&RedriveVerdict>) -> (Option<String>, Option<S
         Some(RedriveVerdict::Refused {
             reason,
             dead_letter,
+            ..
         }) => (Some(reason.to_string()), Some(dead_letter.to_string())),
         Some(RedriveVerdict::Dropped { policy }) => (Some((*policy).to_owned()), None),
         _ => (None, None),
+    }
+}
+
+/// The text of the server or the error of the step, if the message was refused.
+pub(crate) fn reason_string(verdict: Option<&RedriveVerdict>) -> Option<String> {
+    match verdict? {
+        RedriveVerdict::Refused { reason_string, .. } => {
+            reason_string.as_deref().map(str::to_owned)
+        }
+        _ => None,
     }
 }
 
@@ -324,6 +335,7 @@ fn at((key, verdict): (BindingKey, Option<RedriveVerdict>)) -> InjectResult {
         binding: key.binding.to_string(),
         verdict: verdict.as_ref().map(|verdict| verdict.as_str().to_owned()),
         reason,
+        reason_string: reason_string(verdict.as_ref()),
         dead_letter,
     }
 }

@@ -54,8 +54,10 @@ pub(crate) async fn explain(
     if route.bindings.is_empty() {
         return Err(invalid("binding", "the route has no such binding"));
     }
-    // An expression may take long.
+    // An expression may take long, so one call at a time has a thread.
+    let turn = app.explaining.clone().lock_owned().await;
     let items = tokio::task::spawn_blocking(move || {
+        let _turn = turn;
         let mut room = MAX_RESULT_BYTES;
         let bindings = route.bindings.iter();
         bindings

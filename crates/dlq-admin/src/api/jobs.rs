@@ -1,21 +1,16 @@
-//! Jobs: resends, and redrives and deletions of any number of dead letters, which run in the background.
+//! Jobs: redrives, resends, deletes and exports of any number of messages.
 
 use std::fmt::Display;
-use std::future::ready;
 use std::sync::Arc;
 
 use axum::extract::State;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use bridge_control::{
-    ControlError, DeadLetterFilter, EntryResult, JobId, JobKind, JobObserver, JobState, JobStatus,
-    JobTask,
-};
+use bridge_control::{ControlError, EntryResult, JobId, JobObserver, JobState, JobStatus, JobTask};
 use parking_lot::{Mutex, MutexGuard};
 use tracing::error;
 
 use crate::api::replicas::ask_others;
-use crate::api::selection::FilterDisplay;
 use crate::app::AppState;
 use crate::audit::{AuditGuard, AuditRecord};
 use crate::auth::Principal;
@@ -155,22 +150,6 @@ pub(crate) async fn cancel(
     }
 }
 
-/// Starts a job.
-pub(crate) async fn begin(
-    app: &AppState,
-    who: &Principal,
-    kind: JobKind,
-    filter: DeadLetterFilter,
-) -> Result<Response, Problem> {
-    let record = app.audit(who, kind.as_str(), FilterDisplay(&filter));
-    let control = app.control.clone();
-    let start =
-        move |audited: Arc<JobAudit>| ready(control.start_observed_job(kind, filter, audited));
-    Ok(accepted(
-        app.spawn_change(JobAudit::start(record, start)).await?,
-    ))
-}
-
 /// The answer for a job that has begun.
 pub(super) fn accepted(job: JobStatus) -> Response {
     let location = HeaderValue::from_str(&format!("/api/v1/jobs/{}", job.id));
@@ -182,6 +161,11 @@ pub(super) fn accepted(job: JobStatus) -> Response {
 }
 
 impl JobAudit {
+    /// Records the beginning of work that is a job, or may become one.
+    pub(super) async fn begin(record: AuditRecord) -> Result<Arc<Self>, Problem> {
+        Ok(Arc::new(Self(Mutex::new(record.begin().await?))))
+    }
+
     /// Records the beginning of a job, and lets `start` start it.
     pub(super) async fn start<F>(
         record: AuditRecord,
@@ -190,7 +174,7 @@ impl JobAudit {
     where
         F: Future<Output = Result<JobStatus, ControlError>>,
     {
-        let audited = Arc::new(Self(Mutex::new(record.begin().await?)));
+        let audited = Self::begin(record).await?;
         let job = start(audited.clone())
             .await
             .inspect_err(|error| audited.tell(error));
@@ -200,11 +184,12 @@ impl JobAudit {
         })
     }
 
-    fn act(&self) -> MutexGuard<'_, AuditGuard> {
+    pub(super) fn act(&self) -> MutexGuard<'_, AuditGuard> {
         self.0.lock()
     }
 
-    fn tell(&self, outcome: impl Display) {
+    /// Records the end.
+    pub(super) fn tell(&self, outcome: impl Display) {
         self.act().ended(outcome);
     }
 }
@@ -267,14 +252,11 @@ impl From<JobStatus> for JobView {
             waiting: job.deleted.waiting,
             dead_letters: job.deleted.dead_letters,
             archived: job.deleted.archived,
+            with_other_data: job.deleted.with_other_data,
         });
         let (kind, about, of_dead_letters, dry_run) = match job.task {
-            JobTask::DeadLetters(kind, filter) => (
-                kind.as_str(),
-                FilterDisplay(&filter).to_string(),
-                true,
-                false,
-            ),
+            JobTask::Redrive { about, dry_run } => ("redrive", about, true, dry_run),
+            JobTask::Export { about } => ("export", about, false, false),
             JobTask::Delete { about, dry_run } => ("delete", about, false, dry_run),
             JobTask::Resend {
                 about,

@@ -1,6 +1,7 @@
 //! Finds messages, and retries or gives up waiting ones.
 
 mod attribution;
+pub(crate) mod export;
 pub(super) mod hints;
 pub(crate) mod topics;
 mod view;
@@ -56,7 +57,7 @@ pub(crate) async fn list(
     let asked = MessageQuery::take(&mut query)?;
     let reads_content = asked.reads_content();
     asked.authorize(&who)?;
-    let filter = asked.validate(app.clock.wall(), &app.control)?;
+    let filter = asked.search(&app).await?;
     let limit = query
         .take("limit", count(1, MAX_PAGE_SIZE))?
         .unwrap_or(DEFAULT_PAGE_SIZE);
@@ -66,6 +67,10 @@ pub(crate) async fn list(
     })?;
     let shows_steps = query.take("steps", request::boolean)? == Some(true);
     query.end()?;
+    if shows_steps && !reads_content {
+        let why = "it needs `text` or `where`, which find the originals; `where=true` finds all";
+        return Err(super::selection::invalid("steps", why));
+    }
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     let mut act = None;
     if reads_content {
@@ -106,13 +111,12 @@ pub(crate) async fn list(
         ));
     }
     if cursor.is_none() && has_trail {
-        match super::timeline::of_search(&app, &filter.which, earliest).await {
-            Ok(incidents) => page.incidents = incidents,
-            Err(_) => {
-                let gap = "the trail cannot say now which incidents there were";
-                page.gaps.push(gap.to_owned());
-            }
-        }
+        let incidents = super::timeline::of_search(&app, &filter.which, earliest).await;
+        page.incidents = incidents.unwrap_or_else(|_| {
+            let gap = "the trail cannot say now which incidents there were";
+            page.gaps.push(gap.to_owned());
+            Vec::new()
+        });
     }
     if attributed.is_none() {
         let gap = "the trail cannot say now who has redriven, deleted or given up a message";

@@ -172,7 +172,7 @@ impl RecordedRequest {
             Some(Selection::Ids(ids)) => {
                 format!(", originals of {} named dead letters,", ids.len())
             }
-            Some(Selection::Matching { filter, .. }) => {
+            Some(Selection::Matching { filter, .. } | Selection::All(filter)) => {
                 format!(", originals of {},", FilterDisplay(filter))
             }
             None => String::new(),
@@ -214,14 +214,14 @@ impl RecordedRequest {
                 "use either this or `dead_letters`",
             )),
             (Some(query), None) => {
-                let (filter, limit) = (query.dead_letters(now, control)?, usize::MAX);
+                let filter = query.dead_letters(now, control)?;
                 if !filter.matches_binding(binding) {
                     return Err(invalid(
                         "dead_letters",
                         "its route or binding is not the one in the path",
                     ));
                 }
-                Ok(Some(Selection::Matching { filter, limit }))
+                Ok(Some(Selection::All(filter)))
             }
             (None, Some(ids)) if ids.len() > MAX_IDS => Err(invalid(
                 "dead_letter_ids",

@@ -3,8 +3,7 @@
 use std::fmt;
 
 use bridge_control::{
-    ContentFilter, Control, DeadLetterFilter, DeadLetterSearch, EntryId, MessageFilter,
-    MessageState,
+    Control, DeadLetterFilter, DeadLetterSearch, EntryId, MessageFilter, MessageState,
 };
 use bridge_core::escape::escape;
 use bridge_core::{
@@ -116,6 +115,13 @@ impl MessageQuery {
             until: until.take_if(|_| of_dead_letters),
         };
         let (route, binding) = self.route_and_binding()?;
+        let is_reversed = |since: Option<_>, until: Option<_>| until.is_some() && since > until;
+        if is_reversed(since, until) || is_reversed(given_up.since, given_up.until) {
+            return Err(invalid(
+                "until",
+                "it is before `since`, so nothing can match",
+            ));
+        }
         let mut filter = MessageFilter {
             which: TrailQuery {
                 topics: topics(self.topic.as_ref(), self.contains.as_ref())?,
@@ -132,14 +138,25 @@ impl MessageQuery {
             state,
             given_up,
             entries: entries.unwrap_or_default(),
-            content: ContentFilter::new(text.as_deref().map(TextSearch::new), condition),
+            content: control.content_filter(text.as_deref().map(TextSearch::new), condition),
+            with_payloads: false,
         };
         filter.which.former_names = control.former_names(&filter.which);
         Ok(filter)
     }
 
+    /// Like [`Self::validate`], for a call that reads. An empty answer must not hide a mistyped name (I41).
+    pub(crate) async fn search(&self, app: &AppState) -> Result<MessageFilter, Problem> {
+        let filter = self.validate(app.clock.wall(), &app.control)?;
+        // A data folder does not name a binding that has had no message.
+        if app.has_configuration {
+            app.control.require_binding(&filter.which).await?;
+        }
+        Ok(filter)
+    }
+
     /// Answers name a binding as `route/binding`, so `binding` may have this form too.
-    fn route_and_binding(&self) -> Result<(Option<Name>, Option<Name>), Problem> {
+    pub(crate) fn route_and_binding(&self) -> Result<(Option<Name>, Option<Name>), Problem> {
         let route = read("route", self.route.as_ref(), name)?;
         let binding = self.binding.as_ref();
         let Some(both) = binding.filter(|it| it.contains('/')) else {
@@ -214,6 +231,7 @@ impl MessageQuery {
         who: &Principal,
     ) -> Result<DeadLetterFilter, Problem> {
         self.authorize(who)?;
+        self.search(app).await?;
         let filter = self.dead_letters(app.clock.wall(), &app.control)?;
         if self.reads_content() {
             let record = app.audit(who, "search", FilterDisplay(&filter));

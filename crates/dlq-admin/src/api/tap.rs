@@ -20,8 +20,8 @@ use crate::audit::AuditGuard;
 use crate::auth::{AccessRole, Auth, Principal};
 use crate::listener::ShutdownToken;
 use crate::problem::{Problem, ProblemDetails};
-use crate::request::{Query, count, name};
-use crate::types::TapEvent;
+use crate::request::{Query, count};
+use crate::types::{MessageQuery, TapEvent};
 
 /// The default for the number of messages per second.
 const DEFAULT_RATE: u64 = 20;
@@ -51,7 +51,7 @@ struct Tap {
     get, path = "/api/v1/tap", tag = "messages", operation_id = "tap",
     params(
         ("route" = Option<String>, Query, description = "The name of the route"),
-        ("binding" = Option<String>, Query, description = "The name of the binding"),
+        ("binding" = Option<String>, Query, description = "The name of the binding, or `route/binding`"),
         ("topic" = Option<String>, Query,
          description = "A topic filter that matches the topic at the source or at the destination"),
         ("contains" = Option<String>, Query, description = "A text that the topic contains"),
@@ -72,12 +72,18 @@ pub(crate) async fn tap(
     mut query: Query,
     request: Request,
 ) -> Result<Response, Problem> {
-    let (route, binding) = (query.take("route", name)?, query.take("binding", name)?);
     let mut text = |name| query.take(name, str::parse::<String>);
+    let place = MessageQuery {
+        route: text("route")?,
+        binding: text("binding")?,
+        ..MessageQuery::default()
+    };
+    let (route, binding) = place.route_and_binding()?;
     let (topic, contains) = (text("topic")?, text("contains")?);
     let payload = query.take("payload", crate::request::boolean)?;
     let rate = query.take("rate", count(1, 1_000))?.unwrap_or(DEFAULT_RATE);
     query.end()?;
+    place.search(&app).await?;
     let asked = [
         ("route", route.as_ref().map(ToString::to_string)),
         ("binding", binding.as_ref().map(ToString::to_string)),

@@ -154,3 +154,32 @@ async fn a_page_session_ends_only_if_its_own_token_is_changed() {
     let who = auth.identify(&Method::GET, &cookie, peer(false)).await;
     assert_eq!(who, Err(AuthError::NoLogin));
 }
+
+#[tokio::test]
+async fn two_bridges_on_one_host_have_cookies_with_different_names_and_each_finds_its_own() {
+    let (bridges, mut cookies) = ([auth(), auth()], Vec::new());
+    for (auth, host) in bridges.iter().zip(["plant:8080", "[::1]:8081"]) {
+        let opened = auth
+            .log_in(TOKEN, &headers(&[("host", host)]), peer(false))
+            .await;
+        let cookie = opened.ok().unwrap().cookie;
+        cookies.push(
+            cookie
+                .to_str()
+                .unwrap()
+                .split(';')
+                .next()
+                .unwrap()
+                .to_owned(),
+        );
+    }
+    assert!(cookies[0].starts_with("bridge-8080=") && cookies[1].starts_with("bridge-8081="));
+    let both = headers(&[("cookie", &cookies.join("; "))]);
+    for auth in bridges {
+        assert!(
+            auth.identify(&Method::GET, &both, peer(false))
+                .await
+                .is_ok()
+        );
+    }
+}

@@ -1,4 +1,4 @@
-//! Dead letters, and the requests that redrive, delete and import them.
+//! Dead letters, and the requests that redrive and import them.
 
 use bridge_core::MessageStage;
 use serde::{Deserialize, Serialize};
@@ -40,7 +40,7 @@ pub struct DeadLetterView {
     /// The reason code, if the broker has refused the message.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub code: Option<u8>,
-    /// The text that the broker sent with the refusal, if there is one.
+    /// The text that the server has sent with its refusal, or the error of the step.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason_string: Option<String>,
     /// When it was refused for the first time.
@@ -197,7 +197,7 @@ pub struct RedriveRequest {
     pub ids: Option<Vec<String>>,
     /// Selects the dead letters that match, the oldest first.
     pub filter: Option<MessageQuery>,
-    /// With `filter`: the largest number of dead letters; 10,000 by default.
+    /// With `filter`: the largest number of dead letters. Without it, there is no limit.
     #[schema(minimum = 1, maximum = 10000)]
     pub limit: Option<u64>,
     /// An empty filter selects all dead letters. It needs `true` here.
@@ -206,7 +206,7 @@ pub struct RedriveRequest {
     /// Only show what would happen.
     #[serde(default)]
     pub dry_run: bool,
-    /// `true` selects all dead letters that match the filter, without a limit. The answer is a job.
+    /// `true` answers at once with a job. If a queue stays full or the store fails, a job waits for ten minutes.
     #[serde(default)]
     pub job: bool,
 }
@@ -218,6 +218,9 @@ pub struct RedriveResponse {
     pub requested: usize,
     /// How many of them have moved to their queues, or would move.
     pub moved: usize,
+    /// On how many dead letters `where` has failed. They stay, and the status is 207.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expression_failures: Option<u64>,
     /// The results, in the order of the request.
     pub results: Vec<RedriveResult>,
 }
@@ -240,56 +243,15 @@ pub struct RedriveResult {
     /// Why the message was refused, or which policy has dropped it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
+    /// The text that the server has sent with its refusal, or the error of the step.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason_string: Option<String>,
     /// The id of the new dead letter, if the message was refused again.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dead_letter: Option<String>,
     /// With `wait`: where the message is, if it still waits.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub whereabouts: Option<String>,
-}
-
-/// Selects dead letters: with `ids`, or with `filter` and `limit`.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct DeleteRequest {
-    /// The ids of the dead letters, at most 10,000.
-    #[schema(max_items = 10000)]
-    pub ids: Option<Vec<String>>,
-    /// Selects the dead letters that match, the oldest first.
-    pub filter: Option<MessageQuery>,
-    /// With `filter`: the largest number of dead letters; 10,000 by default.
-    #[schema(minimum = 1, maximum = 10000)]
-    pub limit: Option<u64>,
-    /// An empty filter selects all dead letters. It needs `true` here.
-    #[serde(default)]
-    pub confirm: bool,
-    /// `true` selects all dead letters that match the filter, without a limit. The answer is a job.
-    #[serde(default)]
-    pub job: bool,
-}
-
-/// The result for each dead letter.
-#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
-pub struct DeleteResponse {
-    /// The number of selected dead letters.
-    pub requested: usize,
-    /// How many of them were deleted.
-    pub deleted: usize,
-    /// The results, in the order of the request.
-    pub results: Vec<DeleteResult>,
-}
-
-/// The result of the deletion of one dead letter.
-#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
-pub struct DeleteResult {
-    /// The id of the dead letter.
-    pub id: String,
-    /// `deleted`, or else `not_found`, `already_redriven`, `store_failed`, `stopping` or
-    /// `unanswered`.
-    pub outcome: String,
-    /// The new id of the message after the redrive.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub message_id: Option<String>,
 }
 
 /// The result for each line.

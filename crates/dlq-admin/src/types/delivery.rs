@@ -123,6 +123,9 @@ pub struct InjectResult {
     /// Why the message was refused, or which policy has dropped it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
+    /// The text that the server has sent with its refusal, or the error of the step.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason_string: Option<String>,
     /// The id of the dead letter, if the message was refused.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dead_letter: Option<String>,

@@ -1,4 +1,4 @@
-//! Jobs, which redrive or delete many dead letters, or resend messages of the archive.
+//! Jobs, which redrive, resend, delete or export any number of messages.
 
 use std::collections::BTreeMap;
 
@@ -56,6 +56,10 @@ pub struct DeletedView {
     pub dead_letters: u64,
     /// Messages of the archive.
     pub archived: u64,
+    /// How many of all these also have data that the selection does not match, such as that of another customer. The
+    /// `notes` of the job say which.
+    #[serde(default)]
+    pub with_other_data: u64,
 }
 
 /// What became of the messages that a job has put into a queue. The others still waited there when it ended.
@@ -88,7 +92,7 @@ pub struct JobList {
 pub struct JobView {
     /// The id of the job.
     pub id: String,
-    /// `redrive`, `delete` or `resend`.
+    /// `redrive`, `resend`, `delete` or `export`.
     pub kind: String,
     /// The selected messages, in words.
     pub about: String,
@@ -108,10 +112,10 @@ pub struct JobView {
     pub looked_at: u64,
     /// How many of the checked ones match its filter.
     pub matched: u64,
-    /// How many of the matching ones it has moved, deleted or resent. The steps of a resend have dropped
+    /// How many of the matching ones it has moved, deleted or resent; for an export, its rows. The steps of a resend have dropped
     /// those that are neither here nor in `failed`.
     pub done: u64,
-    /// How many of the matching ones have failed, by outcome. For a resend, `gaps` counts the periods in which
+    /// How many of the matching ones have failed, by outcome. For a resend or an export, `gaps` counts the periods in which
     /// messages may be missing; `notes` names them. For a delete, `resend_running` and `unknown_keys` count
     /// no messages either.
     pub failed: BTreeMap<String, u64>,
@@ -136,14 +140,17 @@ pub struct JobView {
 }
 
 impl JobView {
-    /// Whether `matched` counts the whole selection. A resend counts the messages while it sends them.
+    /// Whether `matched` counts the whole selection. A resend or an export counts the messages while it sends them.
     pub fn has_total(&self) -> bool {
-        self.kind != "resend" || matches!(self.state.as_str(), "done" | "incomplete")
+        !matches!(self.kind.as_str(), "resend" | "export")
+            || matches!(self.state.as_str(), "done" | "incomplete")
     }
 
     /// `3 of 4`, or only `3` if the total is not known.
     pub fn progress(&self) -> String {
-        if self.has_total() {
+        if self.kind == "export" {
+            format!("{} rows", self.done)
+        } else if self.has_total() {
             format!("{} of {}", self.done, self.matched)
         } else {
             self.done.to_string()

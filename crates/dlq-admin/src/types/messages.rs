@@ -286,6 +286,9 @@ pub struct TryResponse {
     /// Why the message was refused, or which policy has dropped it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
+    /// The text that the server has sent with its refusal, or the error of the step.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason_string: Option<String>,
     /// Where the message is, if it still waits.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub whereabouts: Option<String>,

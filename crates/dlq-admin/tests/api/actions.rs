@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use crate::dead_letters::ids;
 use crate::fixture::{Fixture, Setup, json, problem};
 
-const DELETE: &str = "/api/v1/dead-letters/delete";
+const DELETE: &str = "/api/v1/messages/delete";
 
 fn open(folder: &Path, refuses_unrecorded: bool) -> (Trail, TrailThread) {
     let limits = TrailRetention {
@@ -99,13 +99,11 @@ async fn each_action_is_in_the_trail_and_a_search_names_who_acted() {
     )
     .await;
     // The first of them is not there any more, so this must not name the admin for it.
-    ask(
-        Admin,
-        "POST",
-        "dead-letters/delete",
-        json!({ "ids": ids[..2] }),
-    )
-    .await;
+    let job = crate::jobs::delete(&fixture, json!({ "entry": ids[..2].join(",") })).await;
+    let deleted = format!(
+        "admin delete: job {} incomplete: 1 of 2, 1 failed",
+        job["id"].as_str().unwrap()
+    );
     ask(
         Admin,
         "POST",
@@ -121,7 +119,7 @@ async fn each_action_is_in_the_trail_and_a_search_names_who_acted() {
         "olga pause: done",
         "olga redrive: 1 of 1 moved",
         "olga give-up: given_up",
-        "admin delete: 1 of 2 deleted",
+        &deleted,
     ];
     assert_eq!(all[..6], expected);
     assert!(
@@ -155,8 +153,7 @@ async fn each_action_is_in_the_trail_and_a_search_names_who_acted() {
     let second = whereabouts(&fixture, "topic=t/1").await;
     assert!(second.contains("); deleted by admin at 20"), "{second}");
 
-    let job = json!({ "filter": { "topic": "t/2" }, "job": true });
-    ask(Admin, "POST", "dead-letters/delete", job).await;
+    crate::jobs::delete(&fixture, json!({ "topic": "t/2" })).await;
     bridge_testkit::wait_for("the job is recorded", crate::fixture::TIMEOUT, async || {
         let third = whereabouts(&fixture, "topic=t/2").await;
         third.contains("deleted by admin").then_some(())
@@ -183,10 +180,18 @@ async fn while_the_trail_fails_an_action_is_recorded_later_or_refused() {
             .ask("GET", &format!("/api/v1/dead-letters/{}", letters[0]))
             .await;
         let deleted = fixture
-            .post(DELETE, &json!({ "ids": letters }).to_string())
+            .post(
+                DELETE,
+                &json!({ "filter": { "entry": letters[0] } }).to_string(),
+            )
             .await;
+        let mut done = String::new();
+        if let Some(job) = deleted.header("location") {
+            let job = crate::jobs::until_it_ends(&fixture, job).await;
+            done = format!("job {} done: 1 of 1, 0 failed", job["id"].as_str().unwrap());
+        }
         assert_eq!(ids(&fixture).await.len(), usize::from(refuses));
-        let mut outcomes = ["shown", "1 of 1 deleted"];
+        let mut outcomes = ["shown", &done];
         if refuses {
             problem(&shown, 503, "not-recorded");
             problem(&deleted, 503, "not-recorded");

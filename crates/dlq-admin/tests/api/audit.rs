@@ -79,26 +79,27 @@ async fn every_id_is_in_the_log_whether_it_was_named_or_a_filter_took_it() {
     let topics: Vec<_> = (0..230).map(|n| format!("each/{}", n % 2)).collect();
     let messages: Vec<_> = topics.iter().map(|topic| (topic.as_str(), "x")).collect();
     let fixture = with_dead_letters(&messages).await;
+    fixture.sinks["two"].answer_with(0);
     let by_filter = json!({ "filter": { "topic": "each/0" } }).to_string();
     fixture
-        .post("/api/v1/dead-letters/delete", &by_filter)
+        .post("/api/v1/dead-letters/redrive", &by_filter)
         .await;
     let lines = lines_of("each/0").await;
-    assert_eq!(ids_that_came(&lines, "deleted"), [100, 15]);
+    assert_eq!(ids_that_came(&lines, "moved"), [100, 15]);
 
     let mut ids = crate::dead_letters::ids(&fixture).await;
     assert_eq!(ids.len(), 115);
     // Not the ids of another test.
     ids[0] = "telemetry~two~987654321~9c1f03ab".to_owned();
     let by_ids = json!({ "ids": ids }).to_string();
-    fixture.post("/api/v1/dead-letters/delete", &by_ids).await;
+    fixture.post("/api/v1/dead-letters/redrive", &by_ids).await;
     let lines = lines_of("115 entries: telemetry~two~987654321~9c1f03ab ").await;
     let begins = lines.iter().filter(|line| line.contains("\"begins\""));
     let begins: Vec<_> = begins
         .map(|line| line.matches("telemetry~two~").count())
         .collect();
     assert_eq!(begins, [20, 95], "all, before it begins");
-    assert_eq!(ids_that_came(&lines, "deleted"), [100, 14]);
+    assert_eq!(ids_that_came(&lines, "moved"), [100, 14]);
     assert_eq!(ids_that_came(&lines, "not_found"), [1]);
     fixture.stop().await;
 }
@@ -107,8 +108,7 @@ async fn every_id_is_in_the_log_whether_it_was_named_or_a_filter_took_it() {
 async fn what_a_job_does_is_in_the_log_with_each_id() {
     let messages = [("job/of/audit", "x"); 70];
     let fixture = with_dead_letters(&messages).await;
-    let body = json!({ "filter": { "topic": "job/of/audit" }, "job": true }).to_string();
-    fixture.post("/api/v1/dead-letters/delete", &body).await;
+    crate::jobs::delete(&fixture, json!({ "topic": "job/of/audit" })).await;
     let lines = lines_of("job/of/audit").await;
     assert_eq!(
         ids_that_came(&lines, "deleted by job")

@@ -2,7 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::fixture::{Fixture, audited, json, logged, problem};
+use crate::fixture::{Fixture, audited, logged, problem};
+use crate::jobs::delete;
 
 /// A bridge whose binding `two` has given up these messages, in this order.
 pub(crate) async fn with_dead_letters(messages: &[(&str, &str)]) -> Fixture {
@@ -181,32 +182,21 @@ async fn an_export_has_one_line_per_dead_letter() {
 async fn deleted_dead_letters_are_gone_and_deleting_all_needs_a_confirmation() {
     let fixture = with_dead_letters(&[("a", "1"), ("b", "2"), ("c", "3"), ("d", "4")]).await;
     let ids = ids(&fixture).await;
-    let path = "/api/v1/dead-letters/delete";
-    let both = json!({ "ids": [ids[0], "telemetry~two~999999~9c1f03ab"] });
-    let response = fixture.post(path, &both.to_string()).await;
-    assert_eq!(response.status, 207);
-    let answer = json(&response);
+    let both = format!("{},telemetry~two~999999~9c1f03ab", ids[0]);
+    let job = delete(&fixture, json!({ "entry": both })).await;
     assert_eq!(
-        (&answer["requested"], &answer["deleted"]),
-        (&2.into(), &1.into())
+        (&job["state"], &job["done"]),
+        (&"incomplete".into(), &1.into())
     );
-    assert_eq!(answer["results"][0]["outcome"], "deleted");
-    assert_eq!(answer["results"][1]["outcome"], "not_found");
-    let by_topic = fixture.post(path, "{\"filter\": {\"topic\": \"b\"}}").await;
-    assert_eq!(
-        (by_topic.status, json(&by_topic)["deleted"].clone()),
-        (200, 1.into())
-    );
-    let everything = fixture.post(path, "{\"filter\": {}}").await;
+    assert_eq!(job["failed"], json!({ "not_found": 1 }));
+    let job = delete(&fixture, json!({ "topic": "b" })).await;
+    assert_eq!((&job["state"], &job["done"]), (&"done".into(), &1.into()));
+    let everything = fixture
+        .post("/api/v1/messages/delete", "{\"filter\": {}}")
+        .await;
     problem(&everything, 422, "confirmation-needed");
     assert_eq!(listed(&fixture, "").await.len(), 2);
-    let everything = fixture
-        .post(path, "{\"filter\": {}, \"confirm\": true}")
-        .await;
-    assert_eq!(
-        (everything.status, json(&everything)["deleted"].clone()),
-        (200, 2.into())
-    );
+    assert_eq!(delete(&fixture, json!({})).await["done"], 2);
     assert_eq!(listed(&fixture, "").await, Vec::<Value>::new());
     let lines = audited("action=\"delete\"");
     for stage in ["begins", "ended"] {
@@ -232,15 +222,12 @@ async fn an_invalid_or_ambiguous_selection_gets_422() {
         ("{\"filter\": {\"topic\": \"#/a\"}}", "topic"),
         (&many, "ids"),
     ] {
-        for call in ["redrive", "delete"] {
-            let path = format!("/api/v1/dead-letters/{call}");
-            let response = fixture.post(&path, body).await;
-            let said = problem(&response, 422, "invalid");
-            assert_eq!(said["field"], field, "{call} {body:.80}");
-        }
+        let response = fixture.post("/api/v1/dead-letters/redrive", body).await;
+        let said = problem(&response, 422, "invalid");
+        assert_eq!(said["field"], field, "{body:.80}");
     }
     let unknown = fixture
-        .post("/api/v1/dead-letters/delete", "{\n \"idz\": []\n}")
+        .post("/api/v1/dead-letters/redrive", "{\n \"idz\": []\n}")
         .await;
     let said = problem(&unknown, 422, "invalid");
     assert_eq!(said["line"], 2, "{said}");

@@ -6,12 +6,21 @@ use serde_json::Value;
 use crate::dead_letters::{listed, with_dead_letters};
 use crate::fixture::{Fixture, TIMEOUT, audited, json, problem};
 
-async fn until_it_ends(fixture: &Fixture, path: &str) -> Value {
+pub(crate) async fn until_it_ends(fixture: &Fixture, path: &str) -> Value {
     wait_for("the job ends", TIMEOUT, async || {
         let job = fixture.get(path).await;
         (job["state"] != "running").then_some(job)
     })
     .await
+}
+
+/// Deletes the dead letters of a selection, and returns the job at its end.
+pub(crate) async fn delete(fixture: &Fixture, mut filter: Value) -> Value {
+    filter["state"] = "dead_letter".into();
+    let body = serde_json::json!({ "filter": filter }).to_string();
+    let response = fixture.post("/api/v1/messages/delete", &body).await;
+    assert_eq!(response.status, 202, "{}", response.body);
+    until_it_ends(fixture, response.header("location").unwrap()).await
 }
 
 #[tokio::test]
@@ -51,9 +60,7 @@ async fn a_job_moves_all_that_its_filter_takes_and_tells_how_far_it_is() {
             .then_some(())
     })
     .await;
-    let body = "{\"filter\": {}, \"confirm\": true, \"job\": true}";
-    let response = fixture.post("/api/v1/dead-letters/delete", body).await;
-    let job = until_it_ends(&fixture, response.header("location").unwrap()).await;
+    let job = delete(&fixture, serde_json::json!({})).await;
     assert_eq!(job["done"], 200);
     let jobs = fixture.get("/api/v1/jobs").await;
     assert_eq!(jobs["items"][0]["id"], job["id"], "the newest first");
@@ -67,23 +74,20 @@ async fn a_job_moves_all_that_its_filter_takes_and_tells_how_far_it_is() {
 #[tokio::test]
 async fn an_invalid_job_request_is_refused_with_the_reason() {
     let fixture = Fixture::start().await;
-    for (body, field) in [
-        ("{\"ids\": [\"a~b~1~9c1f03ab\"], \"job\": true}", "ids"),
-        (
-            "{\"filter\": {\"topic\": \"a\"}, \"job\": true, \"limit\": 5}",
-            "limit",
-        ),
-        (
-            "{\"filter\": {\"topic\": \"a\"}, \"job\": true, \"dry_run\": true}",
-            "dry_run",
-        ),
-    ] {
-        let response = fixture.post("/api/v1/dead-letters/redrive", body).await;
-        assert_eq!(problem(&response, 422, "invalid")["field"], field, "{body}");
+    for option in ["job", "dry_run"] {
+        let body = serde_json::json!({ "filter": { "topic": "a" }, option: true }).to_string();
+        let response = fixture
+            .post("/api/v1/dead-letters/redrive?wait=5", &body)
+            .await;
+        assert_eq!(
+            problem(&response, 422, "invalid")["field"],
+            "wait",
+            "{body}"
+        );
     }
     let everything = "{\"filter\": {}, \"job\": true}";
     let response = fixture
-        .post("/api/v1/dead-letters/delete", everything)
+        .post("/api/v1/dead-letters/redrive", everything)
         .await;
     problem(&response, 422, "confirmation-needed");
     for id in ["nonsense", "019ad4a2-5614-7707-8707-070707070707"] {

@@ -41,7 +41,7 @@ const CALLS: &[(&str, &str, AccessRole)] = &[
     ("POST", "/bindings/{route}/{binding}/resend", Operator),
     ("POST", "/routes/{route}/resync", Operator),
     ("POST", "/sessions/{session}/reconnect", Operator),
-    ("POST", "/dead-letters/delete", Admin),
+    ("GET", "/messages/export", Reader),
     ("POST", "/dead-letters/import", Admin),
     ("POST", "/routes/{route}/inject", Admin),
     ("POST", "/queues/{route}/{binding}/reassign", Admin),

@@ -18,8 +18,7 @@ async fn exported(fixture: &Fixture) -> String {
 async fn what_was_exported_and_deleted_is_imported_again() {
     let fixture = with_dead_letters(&[("a", "1"), ("b", "<2>\u{0}"), ("a", "3")]).await;
     let lines = exported(&fixture).await;
-    let all = "{\"filter\": {}, \"confirm\": true}";
-    fixture.post("/api/v1/dead-letters/delete", all).await;
+    crate::jobs::delete(&fixture, serde_json::json!({})).await;
     let response = fixture.send("POST", IMPORT, &LINES, &lines).await;
     assert_eq!(response.status, 200, "{}", response.body);
     let answer = json(&response);

@@ -183,6 +183,10 @@ impl Step for Decode {
         }
     }
 
+    fn decodes(&self) -> bool {
+        self.durability() == Durability::Volatile
+    }
+
     fn files_digest(&self) -> &[u8] {
         self.digest.as_bytes()
     }

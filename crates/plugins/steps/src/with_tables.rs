@@ -81,6 +81,10 @@ impl Step for StepWithTables {
         self.step.splits()
     }
 
+    fn decodes(&self) -> bool {
+        self.step.decodes()
+    }
+
     fn revises_results(&self) -> bool {
         self.step.revises_results()
     }

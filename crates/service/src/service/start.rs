@@ -28,7 +28,7 @@ use crate::cluster::pauses::PausesPermit;
 use crate::config::Config;
 use crate::environment::Environment;
 use crate::error::ServiceError;
-use crate::filters::FilterCompiler;
+use crate::expressions::ExpressionCompiler;
 use crate::observer::{Observer, ObserverParts};
 use crate::sessions::Sessions;
 use crate::storage::clock::{ClockRecorder, TrackedClock};
@@ -132,8 +132,9 @@ impl Service {
         let metrics = metrics::new_registry();
         let runtime = idle_runtime(config, &environment, &*storage, clock, trail, &metrics)?;
         runtime.handle().use_record(&recorder);
-        let filters = FilterCompiler::new(Some(config));
-        let controller = Controller::new(runtime.handle().clone()).with_filters(filters.clone());
+        let filters = ExpressionCompiler::new(Some(config));
+        let controller =
+            Controller::new(runtime.handle().clone()).with_expressions(filters.clone());
         if let Some(peers) = storage.replica().and_then(Replica::peers) {
             controller.control().search_peers(peers);
         }

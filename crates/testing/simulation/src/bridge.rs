@@ -7,10 +7,11 @@ mod two_way;
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::poll_fn;
 use std::path::Path;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use bridge_control::{Control, DeadLetterFilter, JobKind, JobState};
+use bridge_control::{Control, DeadLetterFilter, Redrive, RedriveOptions, Selection};
 use bridge_core::{
     BindingKey, Clock as _, ClockHistory, MemoryState, Name, PluginSettings, QoS, QueueId, Store,
     Subscription, Template, TopicFilter, process_task,
@@ -124,6 +125,8 @@ pub struct Bridge {
     stops: Vec<(Instant, Vec<Condition>)>,
     /// Those of the ends that were kills.
     kills: Vec<Instant>,
+    /// The deletes of the operator, each with the number of dead letters that the store has not answered for.
+    deletes: Vec<(tokio::task::AbortHandle, Arc<AtomicU64>)>,
     life: u32,
     running: Option<RunningProcess>,
     /// How many messages the earlier processes have dropped because of a policy, by binding.
@@ -399,6 +402,7 @@ impl Bridge {
             ends: Vec::new(),
             stops: Vec::new(),
             kills: Vec::new(),
+            deletes: Vec::new(),
             life: instance * LIVES,
             running: None,
             dropped: BTreeMap::new(),
@@ -765,16 +769,10 @@ impl Bridge {
             self.count_dropped(&metrics);
         }
         // A deletion may be on disk before the process has counted it.
-        let jobs = self.control().and_then(|control| control.jobs().ok());
-        for job in jobs.into_iter().flatten() {
-            if matches!(
-                job.task,
-                bridge_control::JobTask::DeadLetters(JobKind::Delete, _)
-            ) && job.state == JobState::Running
-            {
-                for binding in &self.bindings {
-                    *self.dropped.entry(binding).or_default() += job.among.saturating_sub(job.done);
-                }
+        for (task, in_flight) in self.deletes.drain(..) {
+            task.abort();
+            for binding in &self.bindings {
+                *self.dropped.entry(binding).or_default() += in_flight.load(Ordering::Relaxed);
             }
         }
         self.network.end_process(self.life);
@@ -865,14 +863,45 @@ impl Bridge {
         }
     }
 
-    /// An operator starts a job for all dead letters.
-    pub fn start_job(&self, kind: JobKind) {
+    /// An operator starts a job that redrives all dead letters.
+    pub fn redrive_all(&self) {
         if let Some(control) = self.control() {
-            let job = control.start_job(kind, DeadLetterFilter::default());
-            let job = job.map(|job| job.state);
+            let redrive = Redrive {
+                selection: Selection::All(DeadLetterFilter::default()),
+                about: String::new(),
+                options: RedriveOptions::default(),
+            };
+            let job = control
+                .start_redrive(redrive, Arc::new(()))
+                .map(|job| job.state);
             self.trace
-                .note("operator", format_args!("{}: {job:?}", kind.as_str()));
+                .note("operator", format_args!("redrive: {job:?}"));
         }
+    }
+
+    /// An operator deletes the dead letters, page by page. A real delete needs a thread, which a world cannot have.
+    pub fn delete_all(&mut self) {
+        let Some(control) = self.control() else {
+            return;
+        };
+        self.trace
+            .note("operator", format_args!("deletes the dead letters"));
+        let in_flight = Arc::new(AtomicU64::new(0));
+        let count = in_flight.clone();
+        let task = tokio::spawn(async move {
+            let (all, mut cursor) = (DeadLetterFilter::default(), None);
+            while let Ok(page) = control.list(&all, 32, cursor.as_ref()).await {
+                let ids: Vec<_> = page.entries.into_iter().map(|entry| entry.id).collect();
+                count.store(ids.len() as u64, Ordering::Relaxed);
+                let deleted = control.delete_dead_letters(ids).await;
+                count.store(0, Ordering::Relaxed);
+                cursor = page.next.filter(|_| deleted.is_ok());
+                if cursor.is_none() {
+                    break;
+                }
+            }
+        });
+        self.deletes.push((task.abort_handle(), in_flight));
     }
 
     fn count_dropped(&mut self, metrics: &ScrapedMetrics) {

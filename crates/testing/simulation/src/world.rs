@@ -4,7 +4,6 @@ mod group;
 
 use std::time::Duration;
 
-use bridge_control::JobKind;
 use bridge_testkit::ExceptionCounts;
 use bridge_testkit::codec::RawPublish;
 use tokio::time::Instant;
@@ -81,7 +80,7 @@ async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
     if plan.two_way.is_some() {
         attend(&mut bridges, Instant::now() + RETRY_INTERVAL + SHORT_QUIET).await;
         for bridge in &bridges {
-            bridge.start_job(JobKind::Redrive);
+            bridge.redrive_all();
         }
         attend(&mut bridges, Instant::now() + SHORT_QUIET).await;
         let findings = judge::judge_two_way(plan, &bridges, &around, times);
@@ -316,9 +315,9 @@ async fn turn_bridge(trouble: &Trouble, begins: bool, bridge: &mut Bridge) {
         Trouble::BindingChanges(binding) => bridge.reload_binding(binding).await,
         Trouble::Redrive if begins => {
             bridge.correct_steps().await;
-            bridge.start_job(JobKind::Redrive);
+            bridge.redrive_all();
         }
-        Trouble::Delete if begins => bridge.start_job(JobKind::Delete),
+        Trouble::Delete if begins => bridge.delete_all(),
         _ => {}
     }
 }

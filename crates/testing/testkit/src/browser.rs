@@ -194,6 +194,12 @@ impl Browser {
     }
 
     /// Sends a command of the `DevTools` protocol.
+    /// Lets the browser save each download in this folder.
+    pub async fn save_downloads_in(&self, folder: &std::path::Path) {
+        let behavior = json!({ "behavior": "allow", "downloadPath": folder });
+        self.devtools("Browser.setDownloadBehavior", behavior).await;
+    }
+
     async fn devtools(&self, command: &str, parameters: Value) -> Value {
         let body = json!({ "cmd": command, "params": parameters });
         self.driver.extension("goog/cdp/execute", body).await

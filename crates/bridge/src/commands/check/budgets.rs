@@ -16,8 +16,8 @@ use crate::output::format;
 const RECORDS: usize = 10_000;
 /// How many times this number is read if the records do not cover a second.
 const MAX_PAGES: usize = 10;
-/// Without a trail, this much arrives in each second. The routes get equal parts of it, and each
-/// binding gets all messages of its route.
+/// Without a trail, this much arrives in each second. The estimate assumes the worst case: all of it goes to
+/// the route whose queues are full first.
 const ASSUMED: Quantity = Quantity {
     entries: 100,
     bytes: 100 * 256,
@@ -39,17 +39,19 @@ fn measure(config: &Config) -> (BudgetsView, &'static str) {
         }),
         ..StoreUsage::default()
     };
-    let routes = config.routes.iter();
-    let bindings: Vec<_> = routes
-        .flat_map(|route| route.keys().zip(&route.bindings))
-        .collect();
-    let assumed = ArrivalRate::new(ASSUMED, Duration::from_secs(config.routes.len() as u64));
     let recorded = recorded_rates(config);
-    let outage = covered_outage(bindings.iter().map(|(key, binding)| {
-        let rate = recorded.as_ref().map(|rates| rates.get(key).copied());
-        let rate = rate.map_or(assumed, Option::unwrap_or_default);
-        (&binding.queue, &usage, rate)
-    }));
+    let outage = if let Some(rates) = &recorded {
+        let routes = config.routes.iter();
+        let bindings = routes.flat_map(|route| route.keys().zip(&route.bindings));
+        let rate = |key| rates.get(&key).copied().unwrap_or_default();
+        covered_outage(bindings.map(|(key, binding)| (&binding.queue, &usage, rate(key))))
+    } else {
+        let assumed = ArrivalRate::new(ASSUMED, Duration::from_secs(1));
+        let outages = config.routes.iter().filter_map(|route| {
+            covered_outage(route.bindings.iter().map(|it| (&it.queue, &usage, assumed)))
+        });
+        outages.min()
+    };
     let budgets = BudgetsView {
         memory_bytes: Some(config.memory.bytes()),
         disk_bytes: disk.map(|disk| disk.bytes()),

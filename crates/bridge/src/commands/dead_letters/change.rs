@@ -4,9 +4,7 @@ use std::collections::BTreeMap;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use anyhow::bail;
-use bridge_control::MAX_PER_CALL;
-use bridge_dlq_admin::client as api;
+use bridge_dlq_admin::client::{self as api, RedriveOrJob};
 use bridge_dlq_admin::types::{DeadLetterTotal, MessageQuery, RedriveRequest, RedriveResponse};
 use clap::Args;
 
@@ -18,9 +16,6 @@ use crate::commands::{confirm, jobs};
 use crate::exit::UsageError;
 use crate::output::{self, Column, Text, format};
 
-/// The most dead letters that one call redrives. For more, the bridge makes a job that
-/// works slowly enough not to delay live messages.
-const JOB_THRESHOLD: u64 = 1_000;
 /// Of dead letters that are named by their ids, so many are looked at for an advice.
 const MAX_ADVISED: usize = 5;
 /// Up to this many results, each one has a line. If there are more, only failures have a line.
@@ -42,7 +37,7 @@ struct ChangeArgs {
     /// Do not ask for a confirmation
     #[arg(long, short)]
     yes: bool,
-    /// Do not wait for the end if the bridge makes a job of it
+    /// Do not wait for the end: the redrive runs in the bridge as a job
     #[arg(long)]
     detach: bool,
     /// Answer in JSON
@@ -68,65 +63,41 @@ pub(crate) struct RedriveArgs {
     /// Only show what would happen
     #[arg(long)]
     dry_run: bool,
-    /// Wait at most this long, such as 10s, for what becomes of each message. The limits are 60s
-    /// and 10,000 dead letters
-    #[arg(long, value_name = "DURATION", value_parser = parse_wait, conflicts_with = "offline")]
+    /// Wait at most this long, such as 10s, for what becomes of each message. The limit is 60s
+    #[arg(long, value_name = "DURATION", value_parser = parse_wait, conflicts_with_all = ["offline", "detach", "dry_run"])]
     wait: Option<Duration>,
 }
 
-/// Redrives the chosen dead letters, in one call or as a job.
+/// Redrives the chosen dead letters. If the bridge continues that as a job, follows the job.
 pub(super) fn redrive(args: &RedriveArgs) -> anyhow::Result<ExitCode> {
     let common = &args.common;
     let dry_run = args.dry_run;
     let mut request = RedriveRequest {
         dry_run,
+        job: common.detach,
         ..common.request()?
     };
     common.connect(async |client| {
         if !common.json {
             output::eprint(common.advice(client, request.filter.as_ref()).await)?;
         }
-        if let Some(filter) = &request.filter {
-            super::list::mention_failures(client, filter).await?;
+        if !dry_run && !common.yes {
+            if let Some(filter) = request.filter.as_mut().filter(|_| !common.offline) {
+                // What is given up while the operator reads the question is not counted, so it stays.
+                time::end_at(&mut filter.until, client.call(api::bridge()).await?.now);
+            }
+            let total = common.count(client, request.filter.as_ref()).await?;
+            let (letters, target) = (describe(total), client.target());
+            if !confirm::ask(&format!("Redrive {letters} of {target}"))? {
+                return confirm::nothing_done();
+            }
         }
-        if dry_run {
-            let render = |response| render_redrive(response, "would move");
-            return client
-                .print(api::redrive(&request, None), common.json, render)
-                .await;
+        let response = client.response(api::redrive(&request, args.wait)).await?;
+        if let RedriveOrJob::Job(job) = client.decode(&response.body)? {
+            return jobs::attend(client, *job, common.detach, common.json).await;
         }
-        if let Some(filter) = request
-            .filter
-            .as_mut()
-            .filter(|_| !common.yes && !common.offline)
-        {
-            // What is given up while the operator reads the question is not counted, so it stays.
-            time::end_at(&mut filter.until, client.call(api::bridge()).await?.now);
-        }
-        let total = common.count(client, request.filter.as_ref()).await?;
-        let (letters, target) = (describe(total), client.target());
-        if !common.yes && !confirm::ask(&format!("Redrive {letters} of {target}"))? {
-            return confirm::nothing_done();
-        }
-        if args.wait.is_none() && common.needs_job(total) {
-            return jobs::start(
-                client,
-                api::redrive_job(request),
-                common.detach,
-                common.json,
-            )
-            .await;
-        }
-        if args.wait.is_some() && common.limit.is_none() && may_exceed(total, MAX_PER_CALL as u64) {
-            bail!(
-                "--wait works for at most {MAX_PER_CALL} dead letters, and {letters} match: use \
-                 --limit, or leave out --wait"
-            );
-        }
-        let render = |response| render_redrive(response, "moved");
-        client
-            .print(api::redrive(&request, args.wait), common.json, render)
-            .await
+        let verb = if dry_run { "would move" } else { "moved" };
+        client.print_response(&response, common.json, |it| render_redrive(it, verb))
     })
 }
 
@@ -199,18 +170,6 @@ impl ChangeArgs {
         });
         originals::advise_on_letters(&letters)
     }
-
-    /// Whether these are too many for one call. Ids and a filter with a limit always fit.
-    fn needs_job(&self, total: DeadLetterTotal) -> bool {
-        self.selection.entries().next().is_none()
-            && self.limit.is_none()
-            && may_exceed(total, JOB_THRESHOLD)
-    }
-}
-
-/// Whether the total is greater than `limit`, or may be greater because it is not exact.
-const fn may_exceed(total: DeadLetterTotal, limit: u64) -> bool {
-    !total.total_is_exact || total.total > limit
 }
 
 fn describe(total: DeadLetterTotal) -> String {
@@ -236,6 +195,7 @@ fn render_redrive(response: RedriveResponse, verb: &str) -> Text {
             let verdict = format::verdict(
                 &result.whereabouts.unwrap_or(verdict),
                 result.reason.as_ref(),
+                result.reason_string.as_ref(),
             );
             let again = result.dead_letter.unwrap_or_default();
             rows.push([result.id, result.outcome, verdict, again]);
@@ -246,6 +206,9 @@ fn render_redrive(response: RedriveResponse, verb: &str) -> Text {
     text.table(columns.map(Column::Left), rows);
     let (moved, requested) = (response.moved as u64, response.requested as u64);
     text.line(format::tally(moved, requested, verb, &verdicts));
+    if let Some(count) = response.expression_failures {
+        text.line(super::list::expression_failures(count));
+    }
     text
 }
 

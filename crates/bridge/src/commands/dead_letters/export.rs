@@ -28,12 +28,12 @@ pub(crate) struct ExportArgs {
     output: Option<PathBuf>,
 }
 
-/// Exports complete dead letters. The exit status is 1 if some cannot be read.
+/// Exports complete dead letters. The exit status is 1 if some cannot be read, by the bridge or by `--where`.
 pub(super) fn run(args: &ExportArgs) -> anyhow::Result<ExitCode> {
     let query = args.selection.query()?;
     let call = api::export(&query);
     local::read_or_connect(&args.source, async |client| {
-        super::list::mention_failures(client, &query).await?;
+        let is_decided = super::list::mention_failures(client, &query).await?;
         let mut writer = ExportWriter::open(args.output.as_deref())?;
         let (mut written, mut unreadable) = (0, 0);
         let exported = client.for_each_line(&call, |line| {
@@ -41,7 +41,7 @@ pub(super) fn run(args: &ExportArgs) -> anyhow::Result<ExitCode> {
                 Ok(entry) if entry.unreadable => unreadable += 1,
                 _ => written += 1,
             }
-            writer.line(line)
+            writer.lines(line)
         });
         let exported = exported.await;
         let letters = format::count(written, "dead letter");
@@ -57,6 +57,6 @@ pub(super) fn run(args: &ExportArgs) -> anyhow::Result<ExitCode> {
                 "{unreadable} cannot be read because the disk has lost them\n"
             ))?;
         }
-        Ok(exit::status(unreadable == 0))
+        Ok(exit::status(unreadable == 0 && is_decided))
     })
 }

@@ -53,6 +53,7 @@ async fn list(
         Column::Right("attempts"),
         Column::Right("payload"),
         Column::Left("topic"),
+        Column::Left("details"),
     ]);
     let limit = if args.all { usize::MAX } else { args.limit };
     let (mut shown, mut unreadable, mut cursor) = (0, Vec::new(), None);
@@ -117,23 +118,28 @@ async fn list(
     ))
 }
 
-/// Says so if `--where` fails on some dead letters, which are then not selected.
+/// Says so if `--where` fails on some dead letters, which are then not selected. Returns whether it works on all.
 pub(super) async fn mention_failures(
     client: &AdminClient,
     query: &MessageQuery,
-) -> anyhow::Result<()> {
+) -> anyhow::Result<bool> {
     if query.condition.is_some()
         && let Some(count) = (client.call(api::dead_letter_total(query)).await?).expression_failures
     {
-        output::eprint(format!(
-            "the expression fails on {}, which are not selected; `find` with the same selection says why\n",
-            format::count(count, "dead letter")
-        ))?;
+        output::eprint(expression_failures(count) + "\n")?;
+        return Ok(false);
     }
-    Ok(())
+    Ok(true)
 }
 
-fn row(letter: &DeadLetterView) -> [String; 6] {
+pub(super) fn expression_failures(count: u64) -> String {
+    let letters = format::count(count, "dead letter");
+    format!(
+        "the expression fails on {letters}, which are not selected; `find` with the same selection says why"
+    )
+}
+
+fn row(letter: &DeadLetterView) -> [String; 7] {
     [
         letter.id.clone(),
         output::local_times(&letter.last_refusal),
@@ -141,6 +147,7 @@ fn row(letter: &DeadLetterView) -> [String; 6] {
         letter.attempts.to_string(),
         format::size(letter.payload_bytes),
         format::topics(&letter.topic, letter.destination_topic.as_ref()),
+        letter.reason_string.clone().unwrap_or_default(),
     ]
 }
 
@@ -153,7 +160,7 @@ fn footer(
 ) -> Text {
     let mut text = Text::default();
     if shown == 0 && total.total == 0 {
-        // The name may be mistyped. It is not an error, because a removed binding keeps its dead letters.
+        // In a data folder, the name may be mistyped: the folder does not have the configuration.
         text.line(match (&query.route, &query.binding) {
             (None, None) => "no dead letters",
             _ => "no dead letters match; `mqtt-bridge status --data-dir FOLDER` shows the names of the bindings that have some",

@@ -43,7 +43,7 @@ pub(super) async fn find(
     args: &FindArgs,
     query: &MessageQuery,
 ) -> anyhow::Result<ExitCode> {
-    let (mut results, limit) = (Results::default(), args.limit.max(1));
+    let (mut results, limit) = (Results::default(), args.limit);
     let more = search(client, args, (query, limit), &mut results).await?
         || results.add_topics(client, query, limit).await?;
     report(args, query, results, more)

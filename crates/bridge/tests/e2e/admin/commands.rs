@@ -2,7 +2,7 @@
 
 use bridge_system_tests::deployment::Deployment;
 use bridge_system_tests::in_both_deployments;
-use bridge_testkit::{CertificateAuthority, RawClient, numbered, wait_for};
+use bridge_testkit::{CertificateAuthority, Mosquitto, RawClient, numbered, wait_for};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
@@ -201,8 +201,12 @@ async fn a_job_continues_when_the_command_stops_watching_it(deployment: Deployme
     let topics: Vec<&str> = topics.iter().map(String::as_str).collect();
     env.refused(&topics).await;
     env.ask("bindings pause all/out").await;
+    let job = env.json("dead-letters redrive --all --yes --detach").await;
     let mut watching = env
-        .command("dead-letters redrive --all --yes")
+        .command(&format!(
+            "jobs show {} --follow",
+            job["id"].as_str().unwrap()
+        ))
         .spawn()
         .unwrap();
     let mut errors = BufReader::new(watching.stderr.take().unwrap());
@@ -399,4 +403,76 @@ async fn a_listener_with_a_private_ca_is_trusted_if_that_ca_is_given() {
     assert_says(&said.err, &["--ca-file"]);
     let plain = env.ask("dead-letters list").await;
     assert_eq!(plain.code, 3, "{}", plain.all());
+}
+
+#[tokio::test]
+async fn a_redrive_of_six_times_its_queue_moves_all_if_the_destination_is_healthy() {
+    let builder = Fixture::builder(|config| {
+        config
+            .binding("queue: { max_entries: 100 }")
+            .binding(SHORT_DEFERRAL)
+    });
+    let env = builder.with_admin().start_denying().await;
+    let topics: Vec<String> = (0..600).map(|n| format!("bad/{n}")).collect();
+    env.refused(&Vec::from_iter(topics.iter().map(String::as_str)))
+        .await;
+    env.destination.reload(GRANTING).await;
+    let mut receiver = env.subscriber().await;
+
+    let said = env.run("dead-letters redrive --all --yes").await;
+
+    assert_says(&said, &["600 of 600 moved"]);
+    let mut arrived = std::collections::BTreeSet::new();
+    while arrived.len() < topics.len() {
+        assert!(arrived.insert(receiver.recv(TIMEOUT).await.unwrap().topic));
+    }
+}
+
+#[tokio::test]
+async fn i41_an_unknown_name_or_an_option_that_cannot_apply_is_an_error() {
+    let env = Fixture::denying().await;
+    env.refused(&["bad/1"]).await;
+    for words in [
+        "find --binding typo",
+        "find --route typo --by-topic",
+        "find --route typo --export csv",
+        "dead-letters list --binding all/typo",
+        "dead-letters export --route typo",
+        "dead-letters redrive --binding typo --yes",
+    ] {
+        assert_says(&env.ask(words).await.all(), &["exit 1", "no such binding"]);
+    }
+    let said = env.ask("dead-letters redrive --where .a.b==1 --yes").await;
+    assert_says(
+        &said.all(),
+        &["exit 1", "the expression fails on 1 dead letter"],
+    );
+    for (path, status) in [
+        ("/tap?binding=all/typo", 404),
+        ("/dead-letters/groups?route=typo", 404),
+        ("/messages?steps=true", 422),
+        ("/messages?since=1h&until=2h", 422),
+        ("/actions?action=remove", 422),
+    ] {
+        assert_eq!(
+            env.admin().ask("GET", path, "").await.status,
+            status,
+            "{path}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn wherever_a_refusal_is_shown_the_error_of_its_step_is_too() {
+    let builder =
+        Fixture::builder(|config| config.route("steps: [transform: 'error(\"too-high\")']"));
+    let env = builder.to(Mosquitto::builder()).await;
+    for words in [
+        "inject all t 1 --wait 20s",
+        "dead-letters list",
+        "dead-letters redrive --all --yes --wait 20s",
+        "find t",
+    ] {
+        assert_says(&env.ask(words).await.out, &["step_failed", "too-high"]);
+    }
 }

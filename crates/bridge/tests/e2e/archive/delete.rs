@@ -13,6 +13,7 @@ use bridge_testkit::{
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
 
+use super::cbor_of_customer;
 use crate::fixture::{
     BridgeBuilder, CommandOutput, DESTINATION, Fixture, SOURCE, TIMEOUT, assert_says, stdout_of,
 };
@@ -120,7 +121,7 @@ async fn delete_many(env: &Fixture, words: &str) -> (Value, String) {
 }
 
 fn counts(waiting: u64, dead_letters: u64, archived: u64) -> Value {
-    json!({ "waiting": waiting, "dead_letters": dead_letters, "archived": archived })
+    json!({ "waiting": waiting, "dead_letters": dead_letters, "archived": archived, "with_other_data": 0 })
 }
 
 /// Resumes the binding. Exactly the orders of the other customers arrive, in their order.
@@ -265,10 +266,9 @@ async fn deleted_dead_letters_are_in_no_file_also_after_redrives_and_without_a_r
         counts(0, 1, 0)
     );
     assert_eq!(places(&env, &name(2)), [false, true]);
-    // The page deletes with this call.
-    let all = r#"{"filter": {}, "confirm": true}"#;
-    let answer = env.admin().ask("POST", "/dead-letters/delete", all).await;
-    assert_eq!(answer.status, 200, "{answer:?}");
+    // The page deletes like this.
+    let all = "--state dead_letter --keep-archive --yes";
+    assert_eq!(delete(&env, all).await, counts(0, 1, 0));
     assert_eq!(places(&env, &name(3)), [false, true]);
     // The archive knows no bindings, so this must not select all of it.
     assert_eq!(delete(&env, "--binding out --yes").await, counts(0, 0, 0));
@@ -382,4 +382,93 @@ async fn an_original_that_arrives_during_the_count_is_not_missing() {
         never = traffic => never,
     };
     assert_eq!(deleted, counts(1, 0, 1));
+}
+
+#[tokio::test]
+async fn i41_a_delete_by_content_reads_the_payloads_that_a_step_decodes() {
+    let env = shop("decode: cbor").await;
+    let order = |customer| RawPublish::new("orders", cbor_of_customer(customer));
+    env.publish([7, 13, 21].map(order)).await;
+    env.drained(3).await;
+
+    assert_says(&env.run("find --where .customer==7").await, &["delivered"]);
+    for selection in ["--where .customer==7", "--text :13"] {
+        let deleted = delete(&env, &format!("{selection} --yes")).await;
+        assert_eq!(deleted, counts(0, 0, 1), "{selection}");
+    }
+    assert_eq!(delete(&env, "--all --dry-run").await, counts(0, 0, 1));
+}
+
+#[tokio::test]
+async fn i41_a_delete_by_text_that_cannot_read_a_payload_is_no_success() {
+    let env = shop("").await;
+    env.publish([RawPublish::new("orders", cbor_of_customer(7))])
+        .await;
+    env.drained(1).await;
+
+    let said = env.ask("delete --text 7 --yes").await;
+
+    assert_says(&said.all(), &["exit 1", "not_text 1", "by their topic"]);
+    assert_eq!(delete(&env, "t/# --text 7 --yes").await, counts(0, 0, 0));
+}
+
+/// Ten lists wait, each with a reading of 20 customers.
+async fn shop_with_lists(steps: &str) -> Fixture {
+    let env = shop(steps).await;
+    env.run("bindings pause all/out").await;
+    let reading = |list: u64, customer: u64| json!({ "customer": customer, "name": name(customer), "order": 20 * list + customer });
+    let list = |list| json!({ "readings": Vec::from_iter((0..20).map(|it| reading(list, it))) });
+    env.publish((0..10).map(|it| RawPublish::new("orders", list(it).to_string())))
+        .await;
+    env.queued(200).await;
+    env
+}
+
+#[tokio::test]
+async fn erasing_one_customer_of_a_split_list_leaves_the_readings_of_the_others() {
+    // Only the archive knows the customer of a waiting part.
+    for selection in ["--where .customer==7", "--text person-7-name"] {
+        let env = shop_with_lists("split: '.readings[]', transform: .order").await;
+        let counted = env.run(&format!("delete {selection} --dry-run")).await;
+        let count =
+            "10 waiting messages, 0 dead letters and 10 archived messages (10 of them with data";
+        assert_says(&counted, &[count, "the archive loses each list as a whole"]);
+
+        env.run(&format!("delete {selection} --yes")).await;
+
+        assert_eq!(places(&env, &name(7)), [false, false]);
+        let mut receiver = env.subscriber().await;
+        env.run("bindings resume all/out").await;
+        for order in (0..200).filter(|order| order % 20 != 7) {
+            assert_eq!(
+                receiver.recv(TIMEOUT).await.unwrap().text(),
+                order.to_string()
+            );
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_second_customer_is_erased_from_the_parts_of_lists_that_the_archive_has_lost() {
+    let env = shop_with_lists("split: '.readings[]'").await;
+    env.run("delete --where .customer==7 --yes").await;
+
+    let deleted = delete(&env, "--where .customer==8 --yes").await;
+
+    assert_eq!(deleted, counts(10, 0, 0));
+    env.queued(180).await;
+}
+
+#[tokio::test]
+async fn the_count_says_if_a_selection_for_whole_lists_takes_other_customers_along() {
+    let env = shop_with_lists("split: '.readings[]'").await;
+
+    let said = env
+        .run("delete --where any(.readings[];.customer==7) --dry-run")
+        .await;
+
+    assert_says(
+        &said,
+        &["200 waiting messages", "write the selection for one part"],
+    );
 }

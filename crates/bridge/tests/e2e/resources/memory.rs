@@ -5,13 +5,15 @@
 //! names an optimised build, whose whole resident memory is then checked too.
 
 use std::fmt::Write as _;
+use std::process::Stdio;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bridge_testkit::{
     ArrivalCounts, Installation, MessageCollector, Mosquitto, PortLease, Postgres, RawProperty,
-    RawPublish, TestConfig, numbered, wait_for,
+    RawPublish, TestConfig, numbered, trickle, wait_for,
 };
+use tokio::io::{AsyncBufReadExt as _, BufReader};
 
 use crate::fixture::{BridgeBuilder, Fixture, publish, stdout_of};
 
@@ -564,6 +566,72 @@ async fn i34_a_search_by_topic_with_100_000_topics_stays_within_64_mib() {
 
     assert_eq!(found["items"][0]["topic"], reading(0).topic);
     measured.report("100,000 topics", COUNT);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it has a million messages"]
+async fn i34_a_million_messages_are_exported_within_64_mib_while_traffic_flows() {
+    const COUNT: u64 = 1_000_000;
+    const BATCH: u64 = 5_000;
+    let limits = "limits: { memory: 64 MiB }\narchive: { keep: 24h }";
+    let builder = Fixture::builder(|config| config.top(limits).route("delivery: outbox"));
+    let broker = || {
+        Mosquitto::builder()
+            .terse()
+            .max_queued_messages(100_000)
+            .start()
+    };
+    let measured = Measured::watch(builder.between(broker().await, broker().await).await);
+    let env = &measured.env;
+    let reading =
+        |n: u64| RawPublish::new(format!("meters/{}", n % 100), format!(r#"{{"n":{n}}}"#));
+    for batch in 0..COUNT / BATCH {
+        env.publish((batch * BATCH..(batch + 1) * BATCH).map(reading))
+            .await;
+        env.drained((batch + 1) * BATCH).await;
+    }
+    let arrived = MessageCollector::start(env.destination.port(), "t/#").await;
+    let (stop, stopped) = tokio::sync::oneshot::channel();
+    let traffic = tokio::spawn(trickle(env.source.port(), stopped));
+
+    for selection in ["meters/#", "meters/# --state delivered"] {
+        let (began, before) = (Instant::now(), arrived.distinct());
+        let export = env.command(&format!("find {selection} --export csv --columns {{n}}"));
+        let mut export = { export }.stderr(Stdio::inherit()).spawn().unwrap();
+        let mut command = PeakMemory {
+            pid: export.id(),
+            ..PeakMemory::default()
+        };
+        let mut lines = BufReader::new(export.stdout.take().unwrap()).lines();
+        assert_eq!(
+            lines.next_line().await.unwrap().unwrap(),
+            "id,received,topic,n"
+        );
+        for n in 0..COUNT {
+            let line = lines.next_line().await.unwrap().unwrap();
+            assert!(
+                line.ends_with(&format!(",meters/{},{n}", n % 100)),
+                "{n}: {line}"
+            );
+            if n.is_multiple_of(1_000) {
+                command.measure();
+            }
+        }
+        assert_eq!(lines.next_line().await.unwrap(), None);
+        assert!(export.wait().await.unwrap().success());
+        let (time, passed) = (began.elapsed(), arrived.distinct() - before);
+        println!(
+            "{selection}: {time:?}, {command:?} in the command; {passed} other messages passed"
+        );
+        assert!(
+            command.anonymous < 16 << 10 && passed > 0,
+            "{command:?}, {passed}"
+        );
+    }
+
+    stop.send(()).unwrap();
+    arrived.until(traffic.await.unwrap(), timeout()).await;
+    measured.report("an export of a million messages", COUNT);
 }
 
 /// A message with 100 kB of empty user properties.

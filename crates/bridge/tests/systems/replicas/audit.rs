@@ -37,10 +37,16 @@ async fn any_replica_says_who_deleted_and_a_checkpoint_shows_a_deleted_chain() {
         checkpoints.push(receiver.recv(TIMEOUT).await.unwrap().payload.to_vec());
     }
     group.publish([RawPublish::new("t/secret", "1")]).await;
-    let body = r#"{"filter":{},"confirm":true}"#;
-    wait_for("the dead letter is deleted", TIMEOUT, async || {
-        let answer = group.ask(0, "POST", "dead-letters/delete", body).await;
-        (answer["deleted"] == 1).then_some(())
+    wait_for("the message is a dead letter", TIMEOUT, async || {
+        (group.ask(0, "GET", "dead-letters", "").await["total"] == 1).then_some(())
+    })
+    .await;
+    let body = r#"{"filter":{"state":"dead_letter"}}"#;
+    let job = group.ask(0, "POST", "messages/delete", body).await;
+    let ended = format!("job {} done: 1 of 1, 0 failed", job["id"].as_str().unwrap());
+    wait_for("the end of the delete is recorded", TIMEOUT, async || {
+        let actions = group.ask(0, "GET", "actions?action=delete", "").await;
+        actions.to_string().contains(&ended).then_some(())
     })
     .await;
     group.replicas[0].bridge.kill().await;
@@ -51,10 +57,7 @@ async fn any_replica_says_who_deleted_and_a_checkpoint_shows_a_deleted_chain() {
     .await;
     assert!(found.contains("; deleted by admin at 20"), "{found}");
     let actions = group.ask(1, "GET", "actions?action=delete", "").await;
-    assert_eq!(
-        actions["items"][0]["outcome"], "1 of 1 deleted",
-        "{actions}"
-    );
+    assert!(actions.to_string().contains(&ended), "{actions}");
 
     std::fs::write(&kept, checkpoints.join(&b'\n')).unwrap();
     let config = group.replicas[1].installation.config_path();

@@ -86,10 +86,13 @@ async fn i21_what_is_redriven_on_standby_is_sent_once_by_the_active_replica() {
     .await;
     assert!(letters.iter().all(|letter| letter["replica"].is_string()));
     group.destination.reload(ALLOWED).await;
-    let delete = format!(r#"{{"ids":[{}]}}"#, letters[0]["id"]);
-    group
-        .ask(standby, "POST", "dead-letters/delete", &delete)
-        .await;
+    let delete = format!(r#"{{"filter":{{"entry":{}}}}}"#, letters[0]["id"]);
+    let job = group.ask(standby, "POST", "messages/delete", &delete).await;
+    let job = format!("jobs/{}", job["id"].as_str().unwrap());
+    wait_for("one is deleted", TIMEOUT, async || {
+        (group.ask(standby, "GET", &job, "").await["state"] == "done").then_some(())
+    })
+    .await;
     let body = r#"{"filter":{},"confirm":true}"#;
     // The standby does not wait for what it cannot see: a request times out before 60 s.
     let (one, other) = tokio::join!(

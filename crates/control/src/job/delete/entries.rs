@@ -55,6 +55,8 @@ struct ViewReader<'a> {
 struct SelectedPage {
     entries: Vec<StoredEntry>,
     looked_at: u64,
+    /// See [`DeletedCounts::with_other_data`].
+    with_other_data: u64,
     /// One for each entry of which the selection cannot say whether it is meant.
     undecided: Vec<Undecided>,
 }
@@ -79,6 +81,7 @@ impl DeleteWorker {
             for view in [View::Queue, View::Deferred, View::DeadLetters] {
                 let mut reader = self.reader(&key, view);
                 while let Some(page) = self.next_page(&mut reader)? {
+                    counts.with_other_data += page.with_other_data;
                     *counts.of(view) += self.count_page(page, &mut originals, &mut undecided)?;
                 }
             }
@@ -88,6 +91,7 @@ impl DeleteWorker {
         let mut next = matches!(self.role, DeleteRole::Whole(_)).then_some(Seq::new(0));
         while let Some(page) = self.next_page_at_peers(&mut next)? {
             self.change(|job| job.among += page.looked_at);
+            counts.with_other_data += page.with_other_data;
             counts.waiting += self.count_page(page, &mut originals, &mut undecided)?;
         }
         let named = BTreeSet::from_iter(&self.selection.filter.entries).len() as u64;
@@ -277,7 +281,15 @@ impl DeleteWorker {
     fn add_to_page(&self, binding: &BindingKey, entry: StoredEntry, page: &mut SelectedPage) {
         page.looked_at += 1;
         match self.selects(binding, &entry) {
-            Some(true) => page.entries.push(entry),
+            Some(true) => {
+                let has_other_data = entry.message.as_ref().is_ok_and(|stored| {
+                    let message = (&**stored, Some(facts_of(&entry)));
+                    self.selection
+                        .has_other_data(&self.shared, binding, message)
+                });
+                page.with_other_data += u64::from(has_other_data);
+                page.entries.push(entry);
+            }
             Some(false) => page
                 .undecided
                 .extend(entry.message.iter().filter_map(|stored| {

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use bridge_core::{BindingKey, Message, MessageId, StoredMessage, Timestamp, View};
 use bridge_runtime::{ArchivePolicy, RouteSpec};
-use bridge_trail::{ArchiveQuery, ArchivedMessage};
+use bridge_trail::{ArchiveQuery, ArchivedMessage, TrailGap};
 
-use crate::find::{EntryFacts, selects_original};
+use super::parts::StoredParts;
+use crate::find::{EntryFacts, SplitOriginal, selects_original};
 use crate::{ControlError, ControlShared, MessageFilter, MessageState};
 
 /// The most ids that a job keeps in each of its sets, at about 30 bytes each.
@@ -21,6 +22,10 @@ pub(super) struct DeleteSelection {
     pub(super) uses_archive: bool,
     /// The archived messages that the filter selects, if [`Self::follows_matches`].
     pub(super) matches: BTreeSet<MessageId>,
+    /// The parts of these messages, if a step splits them.
+    pub(super) parts: StoredParts,
+    /// When the archive begins, and its gaps, if [`Self::searches_archive`].
+    pub(super) coverage: (Option<Timestamp>, Vec<TrailGap>),
     /// The filter without the parts that look at a payload; `None` if it has no such parts.
     without_content: Option<MessageFilter>,
     /// The filter for what the bridge has made itself. An expression for the messages of the user may well fail on that.
@@ -67,6 +72,8 @@ impl DeleteSelection {
             filter,
             uses_archive,
             matches: BTreeSet::new(),
+            parts: StoredParts::default(),
+            coverage: (None, Vec::new()),
             without_content: (has_digest || has_content).then_some(rest),
         }
     }
@@ -89,12 +96,64 @@ impl DeleteSelection {
         if !shared.matches(self.without_content.as_ref()?, binding, message, None) {
             return None;
         }
+        if !self.has_originals(shared, binding) {
+            return Some(Undecided::NotArchived);
+        }
+        // An earlier delete may have erased the list for another part. This part is still as it was in the list.
+        let is_plain_part = self.was_archived(original) && ends_with_split(shared, binding);
+        (!is_plain_part).then_some(Undecided::UnlessArchived(original))
+    }
+
+    /// Whether the job reads an archive that should have the originals of `binding`.
+    fn has_originals(&self, shared: &ControlShared, binding: &BindingKey) -> bool {
         let topology = shared.runtime.topology.current();
         let route = topology.routes.iter().find(|it| it.name == binding.route);
-        if self.uses_archive && route.is_none_or(|it| it.archive != ArchivePolicy::Off) {
-            return Some(Undecided::UnlessArchived(original));
+        self.uses_archive && route.is_none_or(|it| it.archive != ArchivePolicy::Off)
+    }
+
+    /// Whether the archive has this original, unless a delete has erased it.
+    fn was_archived(&self, original: MessageId) -> bool {
+        let (at, (begins, gaps)) = (original.created_at(), &self.coverage);
+        let covers = |gap: &TrailGap| gap.from <= at && gap.to.is_none_or(|to| at <= to);
+        begins.is_some_and(|it| it <= at) && !gaps.iter().any(covers)
+    }
+
+    /// A scan that skips no message without the text, because the job reports those that it cannot read.
+    pub(super) fn archive_query(&self) -> ArchiveQuery {
+        ArchiveQuery {
+            text: None,
+            ..self.filter.archive_query()
         }
-        Some(Undecided::NotArchived)
+    }
+
+    /// The parts of an original, for each binding that splits it.
+    pub(super) fn split(&self, it: &ArchivedMessage) -> Vec<SplitOriginal> {
+        let at = self.filter.which.clock.arrival(it.id, it.received);
+        self.filter.content.split(it, at)
+    }
+
+    /// Whether a selected entry goes only because its list matches, or is such a list itself.
+    pub(super) fn has_other_data(
+        &self,
+        shared: &ControlShared,
+        binding: &BindingKey,
+        message @ (stored, _): (&StoredMessage, Option<EntryFacts<'_>>),
+    ) -> bool {
+        let topology = shared.runtime.topology.current();
+        let route = topology.routes.iter().find(|it| it.name == binding.route);
+        let splits = route.is_some_and(|route| {
+            let mut steps = route.bindings.iter().flat_map(|it| route.steps_of(it));
+            steps.any(|it| it.step.splits())
+        });
+        if !splits || self.filter.content.is_empty() || is_made_by_bridge(shared, stored) {
+            return false;
+        }
+        let is_part = stored.stage.is_ready() && stored.original_id().is_some();
+        let known = self
+            .match_behind(stored)
+            .and_then(|id| self.parts.matches(id, stored));
+        !is_part
+            || known.is_none() && !shared.matches(&self.without_failures, binding, message, None)
     }
 
     /// Whether the filter itself selects archived messages. The archive knows no bindings and no
@@ -112,6 +171,7 @@ impl DeleteSelection {
             given_up: _,
             entries: _,
             content: _,
+            with_payloads: _,
         } = &self.filter;
         which.route.is_none()
             && which.binding.is_none()
@@ -148,9 +208,7 @@ impl DeleteSelection {
     }
 
     pub(super) fn selects_archived(&self, routes: &[RouteSpec], it: &ArchivedMessage) -> bool {
-        self.searches_archive()
-            && self.filter.content.has_text(&it.message)
-            && selects_original(&self.filter, routes, it)
+        self.searches_archive() && selects_original(&self.filter, routes, it)
     }
 
     /// A topic is the one at the source. The archive has no other, so a topic at the destination would
@@ -170,8 +228,21 @@ impl DeleteSelection {
             };
             return shared.matches(filter, binding, message, None);
         }
-        self.match_behind(message.0).is_some()
-            || shared.matches(&self.filter, binding, message, None)
+        let stored = message.0;
+        if (self.match_behind(stored))
+            .is_some_and(|id| self.parts.matches(id, stored) != Some(false))
+        {
+            return true;
+        }
+        // If steps have changed the message, its original decides. An expression for that may well fail on the result.
+        let is_changed = stored.stage.is_ready() && stored.original_id().is_some();
+        let filter = if is_changed && self.searches_archive() && self.has_originals(shared, binding)
+        {
+            &self.without_failures
+        } else {
+            &self.filter
+        };
+        shared.matches(filter, binding, message, None)
     }
 
     /// The match in the archive that `stored` is, or was made from.
@@ -253,6 +324,17 @@ impl Originals {
             _ => ArchiveQuery::default(),
         })
     }
+}
+
+/// Whether the configuration has `binding`, and its last step is a `split`.
+fn ends_with_split(shared: &ControlShared, key: &BindingKey) -> bool {
+    let topology = shared.runtime.topology.current();
+    let route = topology.routes.iter().find(|it| it.name == key.route);
+    let last = route.and_then(|route| {
+        let binding = route.bindings.iter().find(|it| it.name == key.binding)?;
+        route.steps_of(binding).last()
+    });
+    last.is_some_and(|it| it.step.splits())
 }
 
 fn is_made_by_bridge(shared: &ControlShared, stored: &StoredMessage) -> bool {

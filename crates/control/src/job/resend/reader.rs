@@ -7,9 +7,7 @@ use std::time::{Duration, Instant};
 
 use bridge_core::{BindingKey, MessageId, OriginalRef, RedriveOrigin, StoredMessage, Timestamp};
 use bridge_runtime::{ReplayPolicy, ResendTrial, RouteSpec, StepFailure, StepResult};
-use bridge_trail::{
-    ArchiveQuery, ArchivedMessage, GapCause, ReceiveKind, TrailGap, TrailPosition, TrailQuery,
-};
+use bridge_trail::{ArchiveQuery, ArchivedMessage, GapCause, ReceiveKind, TrailGap, TrailPosition};
 use tokio::sync::mpsc;
 
 use super::values::LatestValues;
@@ -44,8 +42,6 @@ const WITHHELD: &str =
 /// A repair after a wrong clock has to be run again, because the running bridge can still replace its results.
 pub(super) const TOO_EARLY: &str = "windows_not_final";
 
-/// The trail and the archive of one start of the bridge begin within this time.
-const SAME_START: Duration = Duration::from_secs(5);
 /// A batch ends with this many messages or bytes, or after this time. A crash repeats at most one.
 const BATCH_MESSAGES: usize = 256;
 const BATCH_BYTES: u64 = 1 << 20;
@@ -139,7 +135,7 @@ impl OriginalReader {
         let (is_resumed, resumed_after) = (query.after.is_some(), query.after);
         // The first run has counted these.
         if !is_resumed {
-            for gap in self.gaps(&query).map_err(unreadable)? {
+            for gap in shared.archive_gaps(&query).map_err(unreadable)?.1 {
                 batch.add_gap(&gap, self.may_hide_messages(&gap));
             }
         }
@@ -154,7 +150,7 @@ impl OriginalReader {
                 oldest_first: true,
                 ..ArchiveQuery::default()
             };
-            gaps = self.gaps(&query).map_err(unreadable)?;
+            gaps = shared.archive_gaps(&query).map_err(unreadable)?.1;
         }
         // The steps get a state of their own, so that they thin out the messages as they did live.
         let mut trial: Option<(RouteSpec, ResendTrial)> = None;
@@ -201,7 +197,7 @@ impl OriginalReader {
                 trial.add_erased(period);
             }
             for (position, original) in block.messages {
-                let is_selected = self.selects(route, &original, is_durable);
+                let is_selected = self.selects(route, &original);
                 if is_selected || (is_durable && takes(route, &original)) {
                     let kind = original.kind;
                     let results = trial.receive(stored_of(route, original), kind, is_selected);
@@ -274,37 +270,12 @@ impl OriginalReader {
         self.wanted.is_none() && which.ids.is_empty() && (which.since.is_some() || !is_beginning)
     }
 
-    /// The gaps of the archive in the period of `query`.
-    fn gaps(&self, query: &ArchiveQuery) -> io::Result<Vec<TrailGap>> {
-        let trail = &self.shared.runtime.trail;
-        let (begins, mut gaps) = trail.archive().coverage(query)?;
-        // Nothing is missing before the beginning only if the trail shows that no message has come before it.
-        let before = TrailQuery {
-            since: query.since,
-            until: begins,
-            clock: query.clock.clone(),
-            ..TrailQuery::default()
-        };
-        let covers_it =
-            (trail.begins().zip(begins)).is_some_and(|(ran, kept)| ran.since(kept) < SAME_START);
-        let is_early = gaps
-            .iter()
-            .any(|gap| gap.cause == GapCause::BeforeBeginning);
-        if is_early && covers_it && trail.search(&before, 1)?.records.is_empty() {
-            gaps.retain(|gap| gap.cause != GapCause::BeforeBeginning);
-        }
-        Ok(gaps)
-    }
-
-    /// If the scan `reads_all` originals, it has not looked for the text.
-    fn selects(&mut self, route: &RouteSpec, original: &ArchivedMessage, reads_all: bool) -> bool {
-        let has_text = || self.filter.content.has_text(&original.message);
+    fn selects(&mut self, route: &RouteSpec, original: &ArchivedMessage) -> bool {
         self.wanted
             .as_mut()
             .is_none_or(|wanted| wanted.remove(&original.id))
             && takes(route, original)
             && selects_original(&self.filter, [route], original)
-            && ((self.wanted.is_none() && !reads_all) || has_text())
     }
 
     /// The messages for the binding. They get their ids when they are queued.

@@ -57,7 +57,7 @@ pub(super) async fn originals(
         ..DeadLetterFilter::default()
     };
     let filter = match (&resend.dead_letters, resend.filter.state) {
-        (Some(Selection::Matching { filter, .. }), _) => Some(filter),
+        (Some(Selection::Matching { filter, .. } | Selection::All(filter)), _) => Some(filter),
         (None, Some(MessageState::DeadLetter)) => Some(&all),
         (Some(Selection::Ids(entries)), _) => {
             for entry in entries.iter().filter(|it| it.binding == resend.binding) {

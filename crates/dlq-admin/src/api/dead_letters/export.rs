@@ -55,6 +55,7 @@ pub(crate) async fn export(
 ) -> Result<Response, Problem> {
     let input = MessageQuery::take(&mut query)?;
     query.end()?;
+    input.search(&app).await?;
     let filter = input.dead_letters(app.clock.wall(), &app.control)?;
     let act = app.audit(&who, "export", FilterDisplay(&filter));
     let act = act.begin().await?;

@@ -9,7 +9,7 @@ use bridge_trail::ReceiveKind;
 use data_encoding::BASE64;
 
 use super::hints::gaps;
-use crate::api::delivery::why;
+use crate::api::delivery::{reason_string, why};
 use crate::types::{
     MessageDetail, MessagePage, MessageView, OriginalView, PropertiesView, SearchProgressView,
     StepPreviewView, StepResultView, TryResponse,
@@ -160,6 +160,7 @@ impl TryResponse {
             entry: entry.to_string(),
             verdict: verdict.as_str().to_owned(),
             reason: why(Some(verdict)).0,
+            reason_string: reason_string(Some(verdict)),
             whereabouts: waits.map(|found| found.place.to_string()),
         }
     }

@@ -87,14 +87,9 @@ async fn i22_a_removed_binding_keeps_its_dead_letters_and_they_are_not_sent_else
         assert!(!text.is_empty(), "{number}: {line}");
         assert_eq!(line["binding"], "goes");
     }
-    let one = json!({ "ids": [id] }).to_string();
-    let answer = admin.ask("POST", "/dead-letters/delete", &one).await;
-    assert_eq!(answer.status, 200, "{}", answer.body);
+    bridge.run(&format!("delete {id} --yes")).await;
     assert_eq!(admin.get("/dead-letters").await["total"], SENT - 1);
-    let answer = admin
-        .ask("POST", "/dead-letters/delete", &by_filter.to_string())
-        .await;
-    assert_eq!(answer.status, 200, "{}", answer.body);
+    bridge.run("delete --binding goes --yes").await;
     assert_eq!(admin.get("/dead-letters").await["total"], 0);
 
     bridge.kill().await;

@@ -1,0 +1,210 @@
+//! `find --export`: the rows are compared with what was published.
+
+use std::time::Duration;
+
+use bridge_system_tests::deployment::Deployment;
+use bridge_system_tests::in_both_deployments;
+use bridge_testkit::{Mosquitto, RawProperty, RawPublish};
+use serde_json::{Value, json};
+
+use super::{ARCHIVE, cbor_of_customer};
+use crate::fixture::{Fixture, assert_says};
+
+/// Reads CSV as a spreadsheet does, and leaves out the id and the time of each row.
+fn cells(text: &str) -> Vec<Vec<String>> {
+    let mut reader = csv::ReaderBuilder::new()
+        .has_headers(false)
+        .from_reader(text.as_bytes());
+    let rows = reader.records().map(Result::unwrap);
+    rows.map(|row| row.iter().skip(2).map(str::to_owned).collect())
+        .collect()
+}
+
+/// One field of each row of an export that has to succeed.
+async fn column(env: &Fixture, words: &str, name: &str) -> Vec<Value> {
+    let said = env.ask(&format!("find {words} --export jsonl")).await;
+    assert_eq!(said.code, 0, "{words}: {}", said.all());
+    let rows = said
+        .out
+        .lines()
+        .map(|line| serde_json::from_str::<Value>(line).unwrap());
+    rows.map(|row| row[name].clone()).collect()
+}
+
+async fn with_steps(steps: &str) -> Fixture {
+    let builder =
+        Fixture::builder(|config| config.top(ARCHIVE).route(&format!("steps: [{steps}]")));
+    builder.with_admin().to(Mosquitto::builder()).await
+}
+
+async fn many_payloads_are_one_stream_and_one_audit_record(deployment: Deployment) {
+    const COUNT: u64 = 1_200;
+    let builder = Fixture::builder(|config| config.top(ARCHIVE)).with_admin();
+    let env = builder
+        .deployed(deployment)
+        .between_persistent_brokers()
+        .await;
+    let reading = |n: u64| RawPublish::new(format!("t/{}", n % 2), json!({ "n": n }).to_string());
+    env.publish((0..COUNT).map(reading)).await;
+    env.drained(COUNT).await;
+
+    let mut numbers = column(&env, "t/1 --columns {n}", "n").await;
+
+    // Replicas receive in any order.
+    if deployment != Deployment::Single {
+        numbers.sort_by_key(Value::as_u64);
+    }
+    assert_eq!(
+        numbers,
+        Vec::from_iter((1..COUNT).step_by(2).map(Value::from))
+    );
+    let actions = env.run("actions").await;
+    assert_eq!(actions.matches("export").count(), 1, "{actions}");
+    assert_says(&actions, &["topic=\"t/1\"", "600 rows"]);
+}
+in_both_deployments!(many_payloads_are_one_stream_and_one_audit_record);
+
+#[tokio::test]
+async fn a_spreadsheet_runs_no_formula_from_a_payload_and_numbers_stay_numbers() {
+    let env = with_steps("").await;
+    let payloads = [
+        r#"{"=a":1,"v":"=1+1"}"#,
+        r#"{"v":-3.20}"#,
+        r#"{"v":"-2+3"}"#,
+        r#"{"v":"a,\"b\"\n@c"}"#,
+        r#"{"v":[1,null]}"#,
+        "{}",
+    ];
+    env.publish(payloads.map(|it| RawPublish::new("=t", it)))
+        .await;
+    env.drained(6).await;
+
+    let said = env
+        .ask(r#"find # --export csv --columns {v,"=name":1}"#)
+        .await;
+
+    let values = ["'=1+1", "-3.20", "'-2+3", r#"a,"b"\n@c"#, "[1,null]", ""];
+    let rows = values.map(|value| ["'=t", value, "1"]);
+    assert_eq!(cells(&said.out)[0], ["topic", "v", "'=name"]);
+    assert_eq!(cells(&said.out)[1..], rows);
+    assert_eq!(column(&env, "#", "payload").await, payloads);
+}
+
+#[tokio::test]
+async fn a_row_without_columns_has_the_whole_message() {
+    let env = with_steps("").await;
+    let mut binary = RawPublish::new("t", [0xff, 0].as_slice());
+    binary.properties = vec![RawProperty::user("site", "7")];
+    env.publish([binary]).await;
+    env.drained(1).await;
+
+    let said = env.ask("find t --export csv").await;
+
+    let header = [
+        "topic",
+        "entry",
+        "qos",
+        "retain",
+        "headers",
+        "payload",
+        "payload_base64",
+    ];
+    let row = ["t", "", "1", "false", r#"[["site","7"]]"#, "", "/wA="];
+    assert_eq!(cells(&said.out), [header, row]);
+}
+
+#[tokio::test]
+async fn a_state_selects_the_originals_of_messages_that_have_left_or_the_stored_results() {
+    let env = with_steps("filter: '.n != 2', transform: '{m: .n}'").await;
+    let reading = |n: u64| RawPublish::new("t", json!({ "n": n }).to_string());
+    env.publish([1, 2].map(reading)).await;
+    env.drained(2).await;
+    env.run("bindings pause all/out").await;
+    env.publish([reading(3)]).await;
+    env.queued(1).await;
+
+    for (selection, payloads) in [
+        ("t", &[r#"{"n":1}"#, r#"{"n":2}"#, r#"{"n":3}"#][..]),
+        ("--state delivered", &[r#"{"n":1}"#]),
+        ("--state dropped --binding all/out", &[r#"{"n":2}"#]),
+        ("--state queued", &[r#"{"m":3}"#]),
+        ("--where .n>2", &[r#"{"n":3}"#]),
+    ] {
+        assert_eq!(
+            column(&env, selection, "payload").await,
+            payloads,
+            "{selection}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn an_export_has_decoded_payloads_and_only_the_matching_parts_of_a_list() {
+    let env = with_steps("decode: cbor, split: '.[]'").await;
+    let list = [vec![0x82], cbor_of_customer(1), cbor_of_customer(2)].concat();
+    env.publish([RawPublish::new("t", list)]).await;
+    env.until("both parts are delivered", |it| it.delivered == 2)
+        .await;
+
+    let whole = r#"[{"customer":1},{"customer":2}]"#;
+    assert_eq!(column(&env, "t", "payload").await, [whole]);
+    assert_eq!(column(&env, "t --columns .[]", "customer").await, [1, 2]);
+    let part = column(&env, "--where .customer==2", "payload").await;
+    assert_eq!(part, [r#"{"customer":2}"#]);
+}
+
+#[tokio::test]
+async fn i41_an_export_that_lacks_rows_is_no_success() {
+    let env = with_steps("").await;
+    env.publish([r#"{"v":1}"#, "{broken"].map(|it| RawPublish::new("t", it)))
+        .await;
+    env.drained(2).await;
+
+    let said = env.ask("find t --export csv --columns {v}").await;
+    assert_eq!(cells(&said.out), [["topic", "v"], ["t", "1"]]);
+    assert_says(&said.all(), &["exit 1", "columns_failed 1", "not JSON"]);
+    let said = env.ask("find t --export csv --where .v==1").await;
+    assert_says(&said.all(), &["exit 1", "expression_failed 1"]);
+    assert_says(
+        &env.ask("find u --export csv").await.all(),
+        &["exit 1", "no such message"],
+    );
+    assert_eq!(env.ask("find t --export csv --columns {").await.code, 2);
+
+    let (admin, path) = (env.admin(), "/messages/export?columns=%7Bv%7D");
+    let cut_off = admin
+        .try_ask_within(Duration::from_secs(30), "GET", path, "")
+        .await;
+    assert!(cut_off.is_err(), "{cut_off:?}");
+    let allowed = admin
+        .ask("GET", &format!("{path}&allow_incomplete=true"), "")
+        .await;
+    let job = admin
+        .get(&format!("/jobs/{}", allowed.header("bridge-job").unwrap()))
+        .await;
+    assert_eq!(
+        (allowed.body.lines().count(), &job["state"]),
+        (1, &json!("incomplete"))
+    );
+}
+
+#[tokio::test]
+async fn i41_without_an_archive_an_export_has_the_waiting_messages_and_names_the_others() {
+    let mut env = Fixture::builder(|config| config)
+        .to(Mosquitto::builder())
+        .await;
+    env.publish([RawPublish::new("t", "delivered")]).await;
+    env.drained(1).await;
+    env.run("bindings pause all/out").await;
+    env.publish([RawPublish::new("t", "waiting")]).await;
+    env.queued(1).await;
+
+    let running = env.ask("find t --export jsonl").await;
+    env.bridge.stop().await;
+    let stopped = env.ask("find t --export jsonl").await;
+
+    for said in [running, stopped] {
+        assert_eq!(said.json()["payload"], "waiting");
+        assert_says(&said.all(), &["exit 1", "not_archived 1", "no archive"]);
+    }
+}
