@@ -513,7 +513,9 @@ paths:
       summary: |-
         Export the dead letters that match a filter, with their payloads, the oldest first. Each one is
         a line of JSON.
-      description: If the answer ends without its last HTTP chunk, the export was cut off.
+      description: >-
+        If the answer ends without its last HTTP chunk, the export was cut off, or
+        `where` has failed on a dead letter.
       operationId: export
       parameters:
       - name: topic
@@ -1413,7 +1415,7 @@ paths:
       tags:
       - messages
       summary: |-
-        Export messages with their payloads, the oldest first. A row is a message as it was received, after the `decode` of
+        Export messages with their payloads. A row is a message as it was received, the oldest first, after the `decode` of
         its route. With the state `queued`, `deferred` or `dead_letter`, it is a stored message, after the steps.
       description: |-
         The export is a job, which shows its progress and can be cancelled. If rows are missing, the last line says why, and
@@ -1540,7 +1542,7 @@ paths:
         in: query
         description: >-
           A jq expression that makes an object of the payload. Its fields are the columns
-          behind `id`, `received` and `topic`. Each output is a row
+          behind `message_id`, `received` and `topic`. Each output is a row
         required: false
         schema:
           type: string
@@ -2805,7 +2807,9 @@ components:
       properties:
         is_complete:
           type: boolean
-          description: Whether the groups have every dead letter that matches the filter.
+          description: >-
+            Whether the groups have every dead letter that matches the filter. It is also
+            `false` if `where` has failed on one.
         items:
           type: array
           items:
@@ -2867,6 +2871,15 @@ components:
       - total_is_exact
       - unreadable
       properties:
+        expression_failures:
+          type:
+          - integer
+          - "null"
+          format: int64
+          description: >-
+            On how many dead letters `where` has failed while this page was read. They do
+            not count as matches.
+          minimum: 0
         items:
           type: array
           items:

@@ -5,7 +5,10 @@ use bridge_core::{
     Timestamp, TopicSearch,
 };
 
-use crate::MessageFilter;
+use crate::{EntryId, MessageFilter};
+
+/// For how many entries one call returns results. A job takes any number.
+pub const MAX_PER_CALL: usize = 10_000;
 
 /// Selects dead letters. The empty filter selects all.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -29,6 +32,22 @@ pub struct DeadLetterFilter {
     pub search: Option<Box<DeadLetterSearch>>,
 }
 
+/// Which dead letters a call selects.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Selection {
+    /// These entries, at most [`MAX_PER_CALL`].
+    Ids(Vec<EntryId>),
+    /// The oldest `limit` entries that match the filter, at most [`MAX_PER_CALL`].
+    Matching {
+        /// The filter.
+        filter: DeadLetterFilter,
+        /// The highest number of entries.
+        limit: usize,
+    },
+    /// All entries that match the filter.
+    All(DeadLetterFilter),
+}
+
 /// The part of a selection that is checked as in a search: ids, keys and what a message says.
 #[derive(Debug, Clone)]
 pub struct DeadLetterSearch {
@@ -36,6 +55,32 @@ pub struct DeadLetterSearch {
     pub filter: MessageFilter,
     /// The search in words. Two searches with the same words are equal.
     pub about: String,
+}
+
+impl Selection {
+    /// The filter, unless the entries are named.
+    pub const fn filter(&self) -> Option<&DeadLetterFilter> {
+        match self {
+            Self::Ids(_) => None,
+            Self::Matching { filter, .. } | Self::All(filter) => Some(filter),
+        }
+    }
+
+    /// How many ids a call has to keep in memory.
+    pub(crate) fn most_ids(&self) -> usize {
+        match self {
+            Self::Ids(ids) => ids.len(),
+            Self::Matching { limit, .. } => *limit,
+            Self::All(_) => MAX_PER_CALL,
+        }
+    }
+
+    /// On how many dead letters the expression has failed since the last call.
+    pub(crate) fn take_expression_failures(&self) -> u64 {
+        self.filter()
+            .and_then(DeadLetterFilter::take_expression_failures)
+            .unwrap_or(0)
+    }
 }
 
 impl PartialEq for DeadLetterSearch {
@@ -65,6 +110,11 @@ impl DeadLetterFilter {
     /// Whether the messages have to be read to check the filter.
     pub(crate) const fn reads_messages(&self) -> bool {
         !self.topics.is_empty() || self.message_id.is_some() || self.search.is_some()
+    }
+
+    /// On how many dead letters the expression has failed since the last call; `None` if on none. A clone shares this count.
+    pub fn take_expression_failures(&self) -> Option<u64> {
+        Some(self.search.as_ref()?.filter.content.take_failures()?.0)
     }
 
     /// Whether the filter matches all dead letters.

@@ -26,9 +26,9 @@ use bridge_trail::{PayloadDigest, TrailGap, TrailQuery};
 use tokio::time::{Instant, timeout};
 
 pub use self::content::ArchiveSearch;
-pub(crate) use self::content::selects_original;
+pub(crate) use self::content::{NamedRoutes, selects_original};
 pub use self::content_filter::ContentFilter;
-pub(crate) use self::content_filter::SplitOriginal;
+pub(crate) use self::content_filter::{SplitOriginal, is_as_received};
 pub use self::cursor::{FindCursor, InvalidCursor};
 use self::cursor::{LateRecords, SearchProgress, StorePosition, WaitingPosition};
 pub use self::location::{MessageLocation, MessageState, UnknownState};
@@ -36,7 +36,7 @@ pub(crate) use self::parts::StepSubject;
 pub use self::steps::{FOR_EVER, SingleTrial, StepPreview};
 pub use self::topics::{SilentTopics, TopicActivity};
 use self::trail::TrailState;
-use crate::{Control, ControlError, ControlShared, EntryId, MAX_TOPIC_BYTES};
+use crate::{Control, ControlError, ControlShared, EntryId, MAX_PAGE_BYTES};
 
 /// How long one page may read waiting messages, and how long it may look for more messages that
 /// have left.
@@ -383,7 +383,7 @@ impl<T: Clone> SearchBatch<T> {
                 .stored
                 .as_ref()
                 .map_or(0, |it| it.message.payload.len());
-            is_first || bytes <= MAX_TOPIC_BYTES
+            is_first || bytes <= MAX_PAGE_BYTES
         });
         fitting.count()
     }

@@ -37,6 +37,7 @@ use tokio_util::sync::CancellationToken;
 pub use self::delete::{DeleteRole, DeletedCounts, Deletion, PartResults, PartRunner};
 pub use self::export::{Export, ExportFormat, MessageExport};
 pub use self::outcomes::JobOutcomes;
+pub use self::redrive::{Redrive, RedriveOptions};
 pub(crate) use self::redrive::{RedriveReport, RedriveWorker};
 pub use self::resend::{InterruptedResend, Resend};
 use crate::{Control, ControlError, ControlShared, EntryOutcome, EntryResult};
@@ -203,7 +204,7 @@ pub struct JobStatus {
     /// When it ended.
     pub ended: Option<Timestamp>,
     /// Whether it is a redrive whose call still waits for it. No list has it then.
-    has_call: bool,
+    is_awaited: bool,
 }
 
 /// The remembered jobs, the newest last, each with the token that cancels it.
@@ -227,7 +228,7 @@ impl JobStatus {
             held_up: BTreeMap::new(),
             started: id.created_at(),
             ended: None,
-            has_call: false,
+            is_awaited: false,
         }
     }
 
@@ -277,18 +278,22 @@ impl ControlShared {
         if (running.clone()).any(|(other, _)| other.task.conflicts_with(&job.task)) {
             return Err(ControlError::DeleteConflict);
         }
-        let is_full = if job.has_call {
+        let is_full = if job.is_awaited {
             running.clone().count() >= MAX_WITH_CALLS
         } else {
-            running.clone().filter(|(other, _)| !other.has_call).count() >= MAX_RUNNING
+            running
+                .clone()
+                .filter(|(other, _)| !other.is_awaited)
+                .count()
+                >= MAX_RUNNING
         };
         if is_full || running.any(|(other, _)| other.id == job.id) {
             return Err(ControlError::Busy);
         }
         // A resend may return from another replica.
         jobs.retain(|(other, _)| other.id != job.id);
-        if jobs.len() >= MAX_REMEMBERED
-            && !job.has_call
+        // A redrive that has become a job was added without this step, so there may be several too many.
+        while jobs.len() >= MAX_REMEMBERED + usize::from(job.is_awaited)
             && let Some(oldest) = jobs.iter().position(|job| !is_running(job))
         {
             jobs.remove(oldest);
@@ -327,7 +332,7 @@ impl ControlShared {
     fn list_job(&self, id: JobId) -> Option<JobStatus> {
         let mut listed = None;
         self.change_job(id, |job| {
-            job.has_call = false;
+            job.is_awaited = false;
             listed = Some(job.clone());
         });
         listed
@@ -403,7 +408,7 @@ impl Control {
     pub fn jobs(&self) -> Result<Vec<JobStatus>, ControlError> {
         let shared = self.running()?;
         let jobs = shared.jobs();
-        let listed = jobs.iter().rev().filter(|(job, _)| !job.has_call);
+        let listed = jobs.iter().rev().filter(|(job, _)| !job.is_awaited);
         Ok(listed.map(|(job, _)| job.clone()).collect())
     }
 

@@ -5,7 +5,6 @@
 //! `bridge-runtime` for each change. A [`Controller`] owns the state of all calls, and gives out
 //! [`Control`]s.
 
-mod change;
 mod dead_letter;
 mod export;
 mod filter;
@@ -20,6 +19,7 @@ mod outcome;
 mod recent;
 mod reconnect;
 mod record;
+mod redrive_call;
 mod resync;
 mod scan;
 mod waiting;
@@ -39,10 +39,9 @@ use tokio::sync::Semaphore;
 
 pub use bridge_core::{EntryId, InvalidEntryId};
 
-pub use self::change::{MAX_PER_CALL, Redrive, RedriveAnswer, RedriveOptions, Selection};
 pub use self::dead_letter::{DeadLetter, DeadLetterSummary};
 pub use self::export::{DeadLetterExport, Exported};
-pub use self::filter::{DeadLetterFilter, DeadLetterSearch};
+pub use self::filter::{DeadLetterFilter, DeadLetterSearch, MAX_PER_CALL, Selection};
 pub use self::find::{
     ArchiveSearch, ContentFilter, FOR_EVER, FindCursor, FoundMessage, FoundPage, InvalidCursor,
     MessageFilter, MessageLocation, MessageState, SilentTopics, SingleTrial, StepPreview,
@@ -56,16 +55,17 @@ use self::job::JobTable;
 pub use self::job::{
     DeleteRole, DeletedCounts, Deletion, Export, ExportFormat, InterruptedResend, JOB_WARNINGS,
     JobId, JobObserver, JobOutcomes, JobStall, JobState, JobStatus, JobTask, MessageExport,
-    PartResults, PartRunner, Resend,
+    PartResults, PartRunner, Redrive, RedriveOptions, Resend,
 };
 pub use self::list::{ListCursor, ListPage, MatchCount};
 use self::moves::MoveTracker;
 pub use self::outcome::{EntryOutcome, EntryResult, RedriveVerdict};
+pub use self::redrive_call::RedriveAnswer;
 
 /// How many entries all running calls together may have selected.
 const MAX_SELECTED: usize = 1_000_000;
-/// A page ends early when its topics have this many bytes (I34).
-const MAX_TOPIC_BYTES: usize = 1 << 20;
+/// A page ends early when its topics and payloads have this many bytes (I34).
+const MAX_PAGE_BYTES: usize = 1 << 20;
 /// How many test messages may be unsettled.
 const MAX_INJECTED: usize = 64;
 
@@ -417,14 +417,17 @@ impl Control {
         self.compiler.as_deref().ok_or_else(missing)
     }
 
-    /// Checks that a route and a binding of `query` exist: in the configuration, in the store, or in the trail (I41).
+    /// Checks that a route and a binding with these names exist: in the configuration, in the store, or in the trail (I41).
     ///
     /// # Errors
     ///
     /// Returns [`ControlError::NoSuchBinding`] if they do not, or [`ControlError::Stopping`].
-    pub async fn require_binding(&self, query: &TrailQuery) -> Result<(), ControlError> {
+    pub async fn require_binding(
+        &self,
+        route: Option<Name>,
+        binding: Option<Name>,
+    ) -> Result<(), ControlError> {
         let shared = self.running()?;
-        let (route, binding) = (query.route.clone(), query.binding.clone());
         let named = DeadLetterFilter {
             route: route.clone(),
             binding: binding.clone(),

@@ -10,7 +10,7 @@ use tokio::time::{Instant, timeout};
 use crate::scan::{DeadLetterScan, ReadOrder};
 use crate::{
     Control, ControlError, DeadLetterFilter, DeadLetterSummary, EntryId, InvalidEntryId,
-    MAX_TOPIC_BYTES,
+    MAX_PAGE_BYTES,
 };
 
 /// How long a page may take to look at entries that the filter may not match.
@@ -126,7 +126,7 @@ impl Control {
         let (mut next, mut counted) = (None, cursor.map_or(0, |cursor| cursor.counted));
         let (mut looked_at, mut more, mut bytes) = (0, false, 0);
         let at_end = loop {
-            let is_full = entries.len() + unreadable.len() >= limit || bytes >= MAX_TOPIC_BYTES;
+            let is_full = entries.len() + unreadable.len() >= limit || bytes >= MAX_PAGE_BYTES;
             // Entries after a full page are read to count them, or to find out whether there is a
             // next page.
             let enough = match known {

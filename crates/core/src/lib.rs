@@ -94,9 +94,9 @@ pub use source::{
 };
 pub use state::{MemoryState, StateStore};
 pub use step::{
-    DeviceFault, Durability, DurableState, InvalidStep, MAX_PARTS, Payload, RaisedAlarm,
-    Remembered, ResultBasis, Step, StepArrivalKind, StepError, StepId, StepInput, StepOutput,
-    StepState, work_budget,
+    DeviceFault, Durability, DurableState, InvalidStep, MAX_PART_BYTES, MAX_PARTS, Payload,
+    RaisedAlarm, Remembered, ResultBasis, Step, StepArrivalKind, StepError, StepId, StepInput,
+    StepOutput, StepState, work_budget,
 };
 pub use store::selector::DeadLetterSelector;
 pub use store::{

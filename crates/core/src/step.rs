@@ -17,6 +17,8 @@ use crate::{ArrivalTime, EventTime, MessageId, Timestamp, Topic, UserProperties}
 const MAX_ERROR_BYTES: usize = 500;
 /// The most messages that the steps may make of one message, for one binding.
 pub const MAX_PARTS: usize = 20_000;
+/// The most bytes of these messages together.
+pub const MAX_PART_BYTES: u64 = 16 << 20;
 
 /// The work that all steps of a binding may spend on a received message with this many bytes. One unit is
 /// about 10 ns. A large message may take longer, but a small one cannot.

@@ -31,7 +31,7 @@ export function askExport(selection) {
 		// A download does not show the text of an error.
 		await get(PATH, { query: { ...asked, dry_run: true } });
 		const known = new Set((await exports()).map((job) => job.id));
-		h('a', { href: PATH + query(asked), download: '' }).click();
+		Object.assign(h('a', { download: '' }), { href: PATH + query(asked) }).click();
 		for (let look = 0; look < LOOKS; look++) {
 			const job = (await exports()).find(({ id }) => !known.has(id));
 			if (job) return job;
@@ -68,7 +68,11 @@ export function askExport(selection) {
 			'form',
 			{ method: 'dialog', submit },
 			h('h2', { id: 'ask-title' }, 'Export all that match'),
-			h('p', {}, 'Each row has the id, the time and the topic of a message, and its payload or the columns below.'),
+			h(
+				'p',
+				{},
+				'Each row has the message id, the time and the topic of a message, and its payload or the columns below.',
+			),
 			field('Format', format),
 			field('Columns, as a jq object (optional)', columns),
 			said,

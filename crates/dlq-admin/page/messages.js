@@ -28,7 +28,7 @@ const KINDS = {
 };
 const VIEWS = [
 	['', 'each message'],
-	['topics', 'silent topics first'],
+	['topics', 'silent topics'],
 ];
 const COLUMNS = [['Topic'], ['Where it is'], ['Binding'], ['Received'], ['Actions', 'unseen']];
 

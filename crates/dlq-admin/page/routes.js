@@ -96,6 +96,9 @@ export function routes(filter) {
 		const examples = new Set(
 			[...groups(marked, (route) => route.condition?.type ?? '').values()].map(([route]) => route),
 		);
+		// A step that drops too much is no condition, so the route that drops the most is never folded.
+		const [dropping] = healthy.filter(dropped).sort((one, other) => dropped(other) - dropped(one));
+		if (dropping) examples.add(dropping);
 		/** @type {(all: Route[], most: number) => Route[]} */
 		const part = (all, most) =>
 			all.filter(
@@ -215,6 +218,8 @@ export function routes(filter) {
 		const state = route.bindings.find((binding) => binding.state !== 'live')?.state ?? 'live';
 		showState(row, route.condition, route.condition?.type ?? state, model);
 		showNumbers(row, route.sums);
+		const drops = row.querySelector('.drops') ?? find(row, 'th').appendChild(h('span', { class: 'sub drops' }));
+		drops.textContent = dropped(route) ? `a step has dropped ${Math.ceil(100 * dropped(route))} % of its messages` : '';
 		const time = find(row, 'time');
 		say(time, route.last_received ? ago(route.last_received) : 'nothing yet');
 		time.title = route.last_received ? local(route.last_received) : 'nothing since the start of the bridge';
@@ -237,6 +242,13 @@ export function routes(filter) {
 	}
 	return { root, show, select };
 }
+
+/**
+ * The largest share of its messages that a step of the route has dropped, from 0 to 1.
+ * @param {Route} route
+ */
+const dropped = (route) =>
+	Math.max(0, ...route.bindings.flatMap(({ steps = [] }) => steps.map((step) => step.dropped / (step.in || 1))));
 
 /**
  * Whether each of the words is a part of a name, a topic or a state of the route.

@@ -8,7 +8,7 @@ import { groups } from './model.js';
 /** @type {Record<string, string>} */
 const KINDS = { critical: 'bad', warning: 'warn', info: 'calm' };
 /** The number of incidents that the list has at first. */
-const FIRST = 5;
+const FIRST = 10;
 /** How often the incidents are loaded while no condition changes, and the shortest axis, in milliseconds. */
 const [PACE, SHORTEST] = [30_000, 600_000];
 /** How long after a condition its incident begins or ends at the latest, in milliseconds. */

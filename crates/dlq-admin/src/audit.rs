@@ -28,6 +28,30 @@ const TRAIL_TIMEOUT: Duration = Duration::from_secs(5);
 /// The longest text in the trail, in characters. A client chooses a part of it.
 const MAX_TEXT: usize = 2_000;
 
+/// Each action that the trail can have. `purge` is from earlier releases.
+pub(crate) const ACTIONS: [&str; 20] = [
+    "cancel",
+    "delete",
+    "export",
+    "give-up",
+    "import",
+    "inject",
+    "leave",
+    "pause",
+    "purge",
+    "read",
+    "reassign",
+    "reconnect",
+    "redrive",
+    "reload",
+    "resend",
+    "resume",
+    "resync",
+    "search",
+    "tap with payloads",
+    "try",
+];
+
 /// Records actions.
 #[derive(Debug, Clone)]
 pub struct Auditor {
@@ -114,6 +138,7 @@ impl AuditRecord {
     /// # Errors
     /// The trail cannot be written, and the configuration says that the action is refused then.
     pub async fn begin(mut self) -> Result<AuditGuard, NotRecorded> {
+        debug_assert!(self.auditor.trail.is_off() || ACTIONS.contains(&&*self.part.action));
         let requested = std::mem::take(&mut self.requested);
         self.log("begins", &self.part.what, None);
         for ids in requested

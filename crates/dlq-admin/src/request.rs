@@ -191,6 +191,24 @@ impl<S: Send + Sync> FromRequestParts<S> for Query {
     }
 }
 
+/// The body of a call that has none. It may be empty or `{}`: an option there would be ignored (I41).
+#[derive(Debug)]
+pub(crate) struct NoBody;
+
+impl<S: Send + Sync> axum::extract::FromRequest<S> for NoBody {
+    type Rejection = Problem;
+
+    async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
+        let bytes = body(request, BODY).await?;
+        let marks = bytes.iter().filter(|byte| !byte.is_ascii_whitespace());
+        if marks.clone().next().is_none() || marks.eq(b"{}") {
+            return Ok(Self);
+        }
+        let detail = "this call has no body; its options are in the query";
+        Err(Problem::new(ProblemKind::Invalid, detail))
+    }
+}
+
 /// The parameters of a path.
 #[derive(Debug)]
 pub(crate) struct Path<T>(pub(crate) T);

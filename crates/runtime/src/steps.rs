@@ -16,9 +16,10 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bridge_core::{
-    ArrivalTime, BindingKey, DeviceFault, Durability, DurableState as _, EventTime, MAX_PARTS,
-    MessageId, MessageStage, Name, OriginalRef, Payload, PayloadFormat, Step, StepArrivalKind,
-    StepError, StepId, StepInput, StepOutput, StoredMessage, Timestamp, Topic, work_budget,
+    ArrivalTime, BindingKey, DeviceFault, Durability, DurableState as _, EventTime, MAX_PART_BYTES,
+    MAX_PARTS, MessageId, MessageStage, Name, OriginalRef, Payload, PayloadFormat, Step,
+    StepArrivalKind, StepError, StepId, StepInput, StepOutput, StoredMessage, Timestamp, Topic,
+    work_budget,
 };
 use bridge_trail::{DropPolicy, MessageOutcome};
 use tracing::error;
@@ -34,8 +35,6 @@ use crate::{BindingSpec, DurableStep, RetainPolicy, RouteSpec, StepSpec};
 
 /// A receiver takes messages with the same value of this header for copies of one message.
 const IDEMPOTENCY_HEADER: &str = "idempotency-key";
-/// The most bytes of the messages that the steps make of one message, for one binding.
-const MAX_BYTES: u64 = 16 << 20;
 /// A task that has run steps for this long lets other tasks run.
 pub(crate) const TIME_SLICE: Duration = Duration::from_millis(2);
 
@@ -203,10 +202,10 @@ impl StepRun {
                     next.extend(new);
                 }
             }
-            if next.len() > MAX_PARTS || bytes > MAX_BYTES {
+            if next.len() > MAX_PARTS || bytes > MAX_PART_BYTES {
                 return Err(StepError::new(format_args!(
                     "the steps may make at most {MAX_PARTS} messages and {} MiB of one message",
-                    MAX_BYTES >> 20
+                    MAX_PART_BYTES >> 20
                 )));
             }
         }

@@ -37,7 +37,7 @@ use crate::telemetry::polled::Polled;
 /// Reads the status and the metrics of a service.
 pub struct Observer {
     overview: StatusReader,
-    filters: Arc<ExpressionCompiler>,
+    expressions: Arc<ExpressionCompiler>,
     /// The metrics of the routes.
     metrics: prometheus::Registry,
     clock: Arc<dyn Clock>,
@@ -61,7 +61,7 @@ pub struct Observer {
 /// The parts of a service that an [`Observer`] reads.
 pub(crate) struct ObserverParts {
     pub(crate) overview: StatusReader,
-    pub(crate) filters: Arc<ExpressionCompiler>,
+    pub(crate) expressions: Arc<ExpressionCompiler>,
     pub(crate) metrics: prometheus::Registry,
     pub(crate) storage: Arc<dyn OpenStore>,
     pub(crate) recorder: Arc<QueueRecorder>,
@@ -119,7 +119,7 @@ impl Observer {
     ) -> Arc<Self> {
         let observer = Arc::new(Self {
             overview: parts.overview,
-            filters: parts.filters,
+            expressions: parts.expressions,
             metrics: parts.metrics,
             storage: parts.storage,
             recorder: parts.recorder,
@@ -292,7 +292,7 @@ impl Observer {
     pub(crate) fn set_config(&self, config: &Config, sessions: &Sessions) {
         let applied = Applied::new(config, sessions);
         self.client_ids.set_config(applied.config.clone());
-        self.filters.set_config(config);
+        self.expressions.set_config(config);
         self.overview.set_table_bytes(config.tables.content.bytes());
         *self.applied.write() = applied;
     }

@@ -70,6 +70,15 @@ impl TextSearch {
             || headers.any(|(_, value)| self.is_in(value.as_bytes()))
     }
 
+    /// How often `bytes` have the text, in all its spellings.
+    pub fn count_in(&self, bytes: &[u8]) -> usize {
+        let lowered = bytes.to_ascii_lowercase();
+        self.finders
+            .iter()
+            .map(|it| it.find_iter(&lowered).count())
+            .sum()
+    }
+
     pub(crate) fn is_in(&self, bytes: &[u8]) -> bool {
         let lowered = self.has_letters.then(|| bytes.to_ascii_lowercase());
         let bytes = lowered.as_deref().unwrap_or(bytes);

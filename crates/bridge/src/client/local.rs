@@ -216,8 +216,8 @@ impl LocalServer<'_> {
             ))?,
         }
         at_rest.handle().use_record(&recorder);
-        let filters = bridge_service::ExpressionCompiler::new(self.config);
-        let controller = Controller::new(at_rest.handle().clone()).with_expressions(filters);
+        let expressions = bridge_service::ExpressionCompiler::new(self.config);
+        let controller = Controller::new(at_rest.handle().clone()).with_expressions(expressions);
         if let Some(messages) = self.config.and_then(bridge_service::shared_messages) {
             controller.control().search_peers(messages);
         }

@@ -4,11 +4,11 @@
 //! and change nothing, also while a bridge uses it. With `--offline` they redrive in the
 //! data folder of the configuration while no bridge runs.
 
-mod change;
 mod export;
 mod import;
 mod list;
 mod originals;
+mod redrive;
 mod show;
 
 use std::process::ExitCode;
@@ -33,7 +33,7 @@ pub(crate) enum DeadLettersCommand {
     Show(show::ShowArgs),
     /// Put dead letters back into the queues of their bindings, so that they are sent again
     #[command(after_help = format!("{REDRIVE_EXAMPLES}\n\n{}", exit::HELP))]
-    Redrive(change::RedriveArgs),
+    Redrive(redrive::RedriveArgs),
     /// Write complete dead letters to a file, one line of JSON for each
     #[command(after_help = exit::HELP)]
     Export(export::ExportArgs),
@@ -47,7 +47,7 @@ pub(super) fn run(command: &DeadLettersCommand) -> anyhow::Result<ExitCode> {
     match command {
         DeadLettersCommand::List(args) => list::run(args),
         DeadLettersCommand::Show(args) => show::run(args),
-        DeadLettersCommand::Redrive(args) => change::redrive(args),
+        DeadLettersCommand::Redrive(args) => redrive::redrive(args),
         DeadLettersCommand::Export(args) => export::run(args),
         DeadLettersCommand::Import(args) => import::run(args),
     }

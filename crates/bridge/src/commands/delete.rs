@@ -65,7 +65,11 @@ pub(super) fn run(args: &DeleteArgs) -> anyhow::Result<ExitCode> {
         }
         let job = client.call(call).await.map_err(as_usage)?;
         let job = jobs::follow_to_end(client, job, args.remote.json).await?;
-        if request.filter.topic.is_some() && job.as_ref().is_some_and(|it| it.matched == 0) {
+        if request.filter.topic.is_some()
+            && job
+                .as_ref()
+                .is_some_and(|it| it.matched == 0 && it.failed.is_empty())
+        {
             output::eprint("nothing has matched; the topic has to be the one at the source\n")?;
         }
         Ok(job.as_ref().map_or(exit::status(false), jobs::exit_status))

@@ -53,7 +53,13 @@ pub(super) fn run(args: &FindArgs) -> anyhow::Result<ExitCode> {
     let query = args.selection.query()?;
     let search = async |client: &AdminClient| {
         if let Some(format) = &args.export.export {
-            export::export(client, (format, &args.export), &query).await
+            export::export(
+                client,
+                (format, &args.export),
+                &query,
+                args.source.data_dir.is_none(),
+            )
+            .await
         } else if args.by_topic {
             topics::find(client, args, &query).await
         } else if query.reads_content() {

@@ -32,7 +32,7 @@ pub(crate) struct InjectArgs {
     /// Send the message only to this binding, with any topic. By default, all bindings of the route
     /// get it, and its topic must match the route
     #[arg(long, value_name = "NAME")]
-    binding: Option<Name>,
+    binding: Option<String>,
     /// The QoS of the message
     #[arg(long, value_name = "0-2", default_value_t = 1, value_parser = clap::value_parser!(u8).range(0..=2))]
     qos: u8,
@@ -54,7 +54,7 @@ pub(super) fn run(args: &InjectArgs) -> anyhow::Result<ExitCode> {
             payload_base64: Some(BASE64.encode(&payload(&args.payload)?)),
             qos: Some(args.qos),
             retain: args.retain,
-            binding: args.binding.as_ref().map(Name::to_string),
+            binding: args.binding.clone(),
             ..InjectRequest::default()
         };
         let call = api::inject(&args.route, &message, args.wait);

@@ -130,11 +130,11 @@ pub(super) async fn start(
     detach: bool,
     json: bool,
 ) -> anyhow::Result<ExitCode> {
-    attend(client, client.call(call).await?, detach, json).await
+    follow_or_detach(client, client.call(call).await?, detach, json).await
 }
 
 /// Like [`start`], for a job that has begun.
-pub(super) async fn attend(
+pub(super) async fn follow_or_detach(
     client: &AdminClient,
     job: JobView,
     detach: bool,
@@ -237,7 +237,8 @@ pub(super) fn show_progress(progress: &mut Progress, job: &JobView) {
     if among == 0 && job.held_up.is_empty() {
         return;
     }
-    let mut text = format!(", {checked} of {among} looked at, {done} done");
+    let mut text = format!(", {checked} of {among} looked at");
+    text.extend((!job.dry_run).then(|| format!(", {done} done")));
     text.extend((failures(job) > 0).then(|| format!(", {} failed", failures(job))));
     progress.update(
         Progress::percent(checked, among.max(1)),

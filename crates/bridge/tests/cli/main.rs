@@ -118,7 +118,7 @@ fn check_shows_the_budgets_and_the_outage_that_they_cover() {
     let answer = bridge(folder.path(), &["check", "bridge.yaml"]).stdout;
     let answer = String::from_utf8(answer).unwrap();
     let line =
-        "budgets: memory 128.0 MiB, disk 100.0 MiB (0 B used), enough for an outage of 27m 21s";
+        "budgets: memory 128.0 MiB, disk 100.0 MiB (0 B used), enough for an outage of 18m 14s";
     assert!(answer.contains(line), "{answer}");
 }
 

@@ -60,6 +60,36 @@ pub struct ArchiveSearch {
     pub failures: Option<(u64, String)>,
 }
 
+/// The routes that have a binding of a selection.
+#[derive(Debug)]
+pub(crate) struct NamedRoutes<'a> {
+    pub(crate) all: Vec<&'a RouteSpec>,
+    /// Whether the selection names a route or a binding.
+    is_narrowed: bool,
+}
+
+// === impl NamedRoutes ===
+
+impl<'a> NamedRoutes<'a> {
+    pub(crate) fn of(routes: &'a [RouteSpec], which: &TrailQuery) -> Self {
+        let is_named = |route: &&RouteSpec| route.keys().any(|key| which.matches_binding(&key));
+        Self {
+            all: routes.iter().filter(is_named).collect(),
+            is_narrowed: which.route.is_some() || which.binding.is_some(),
+        }
+    }
+
+    /// Whether the configuration lacks the route. Then the archive cannot say which messages that route took.
+    const fn are_unknown(&self) -> bool {
+        self.all.is_empty()
+    }
+
+    /// Whether the selection names no route, or one that takes `original`.
+    pub(crate) fn may_take(&self, original: &ArchivedMessage) -> bool {
+        !self.is_narrowed || self.all.iter().any(|route| route.takes_archived(original))
+    }
+}
+
 // === impl MessageFilter ===
 
 impl MessageFilter {
@@ -290,11 +320,8 @@ impl ControlShared {
         limit: usize,
         search: &mut ArchiveSearch,
     ) -> io::Result<Option<TrailPosition>> {
-        let (topology, which) = (self.runtime.topology.current(), &filter.which);
-        let is_named = |route: &&RouteSpec| route.keys().any(|key| which.matches_binding(&key));
-        let routes: Vec<_> = topology.routes.iter().filter(is_named).collect();
-        // Of a route that is not in the file any more, nobody knows which messages it took.
-        let takes_all = routes.is_empty() || (which.route.is_none() && which.binding.is_none());
+        let topology = self.runtime.topology.current();
+        let routes = NamedRoutes::of(&topology.routes, &filter.which);
         let (began, mut bytes) = (Instant::now(), 0);
         let mut scan = self.runtime.trail.archive().scan(query)?;
         while let Some(block) = scan.next_block()? {
@@ -302,8 +329,8 @@ impl ControlShared {
                 (search.searched + block.count, Some(scan.percent()));
             search.gaps.extend(block.gap);
             for (position, original) in block.messages {
-                if (takes_all || routes.iter().any(|route| route.takes_archived(&original)))
-                    && selects_original(filter, routes.iter().copied(), &original)
+                if (routes.are_unknown() || routes.may_take(&original))
+                    && selects_original(filter, routes.all.iter().copied(), &original)
                 {
                     bytes += original.message.size();
                     search.originals.push(original);

@@ -8,8 +8,9 @@ use bridge_core::{
 use bridge_runtime::{BindingSpec, RouteSpec, StepSpec};
 use bridge_trail::{ArchivedMessage, PayloadDigest, TextSearch};
 use parking_lot::Mutex;
+use serde_json::{Value, json};
 
-use super::parts::{MessageParts, StepSubject, divide_steps, reads};
+use super::parts::{DividedSteps, MessageParts, StepSubject, decodes_or_splits, divide_steps};
 use crate::Control;
 
 /// Selects messages by what they say. The default selects all.
@@ -19,6 +20,7 @@ pub struct ContentFilter {
     condition: Option<Arc<dyn Step>>,
     /// The routes that decode or split their messages.
     routes: Arc<[RouteSpec]>,
+    looks_into_lists: bool,
     undecided: Arc<Mutex<UndecidedMessages>>,
 }
 
@@ -27,14 +29,21 @@ pub struct ContentFilter {
 struct UndecidedMessages {
     /// On how many the condition has failed, and its first error.
     failures: (u64, Option<String>),
-    /// How many lack the text in their bytes, and are not text even after `decode`.
-    not_text: u64,
+    doubtful: DoubtfulMessages,
+}
+
+/// The numbers of messages that do not match, but may still be meant.
+#[derive(Debug, Default)]
+pub(crate) struct DoubtfulMessages {
+    /// They lack the text in their bytes, and are not text even after `decode`.
+    pub(crate) not_text: u64,
+    /// The condition is true for an item of a list, but no step makes a part of that item.
+    pub(crate) with_matching_item: u64,
 }
 
 /// The parts that the steps of one binding make of an original.
 #[derive(Debug)]
 pub(crate) struct SplitOriginal {
-    pub(crate) binding: BindingKey,
     /// Whether the filter selects single parts, and not the original as a whole.
     pub(crate) is_separable: bool,
     /// The digest of each part as the store has it, and whether the part matches.
@@ -54,7 +63,11 @@ impl Control {
         ContentFilter {
             text,
             condition,
-            routes: routes.filter(|it| has_step(it, reads)).cloned().collect(),
+            routes: routes
+                .filter(|it| has_step(it, decodes_or_splits))
+                .cloned()
+                .collect(),
+            looks_into_lists: false,
             undecided: Arc::default(),
         }
     }
@@ -64,6 +77,7 @@ impl ContentFilter {
     /// The same filter, whose failures do not count for this one.
     pub(crate) fn with_own_failures(&self) -> Self {
         Self {
+            looks_into_lists: false,
             undecided: Arc::default(),
             ..self.clone()
         }
@@ -87,57 +101,79 @@ impl ContentFilter {
         self.matches(routes, &original.message, at)
     }
 
-    pub(super) fn matches_stored(
+    pub(crate) fn matches_stored(
         &self,
         binding: &BindingKey,
         stored: &StoredMessage,
         at: ArrivalTime,
     ) -> bool {
+        // A binding that does not decode has the payload of one that does.
+        let route = self.routes.iter().filter(|it| it.name == binding.route);
         self.matches(
-            self.route_before_steps(binding, stored),
+            route.filter(|_| is_as_received(stored)),
             &stored.message,
             at,
         )
     }
 
-    /// The payloads of a selected original for an export: the decoded message, or else its matching parts.
-    pub(crate) fn payloads_of_original(&self, it: &ArchivedMessage, at: ArrivalTime) -> Vec<Bytes> {
-        let routes = self.routes.iter().filter(|route| route.takes_archived(it));
-        self.payloads(routes, &it.message, at)
-    }
-
-    /// Like [`Self::payloads_of_original`], for a waiting message or a dead letter.
-    pub(crate) fn payloads_of_stored(
+    /// The payloads of a selected message for an export, as the bindings read it for which `reads_it` is true. These are the parts of a split
+    /// if `wants_parts`, or if the filter matches only some parts. Otherwise it is the decoded message.
+    pub(crate) fn payloads(
         &self,
-        binding: &BindingKey,
-        stored: &StoredMessage,
-        at: ArrivalTime,
+        subject: StepSubject<'_>,
+        reads_it: &dyn Fn(&RouteSpec, &BindingKey) -> bool,
+        wants_parts: bool,
     ) -> Vec<Bytes> {
-        self.payloads(
-            self.route_before_steps(binding, stored),
-            &stored.message,
-            at,
-        )
+        let (mut whole, mut parts) = (None, Vec::new());
+        for (_, (steps, _)) in self.bindings(reads_it).filter(|(_, it)| !it.0.is_empty()) {
+            let found = self.read(subject, &steps);
+            let has_some =
+                found.has_matching_part() && (self.condition.is_none() || !found.whole_matches);
+            if !found.parts.is_empty() && (wants_parts || has_some && self.condition.is_some()) {
+                let own = found
+                    .parts
+                    .iter()
+                    .filter(|(_, it)| *it || !has_some && found.whole_matches);
+                let own: Vec<_> = own.map(|(part, _)| part.bytes().clone()).collect();
+                // Most often, the bindings of a route have the same parts.
+                if !parts.contains(&own) {
+                    parts.push(own);
+                }
+            }
+            whole.get_or_insert(found.whole);
+        }
+        match parts.concat() {
+            parts if parts.is_empty() => {
+                vec![whole.unwrap_or_else(|| subject.message.payload.clone())]
+            }
+            parts => parts,
+        }
+    }
+
+    /// The wanted bindings of the routes that decode or split, each with its [divided](divide_steps) steps.
+    fn bindings<'a>(
+        &'a self,
+        is_wanted: &'a dyn Fn(&RouteSpec, &BindingKey) -> bool,
+    ) -> impl Iterator<Item = (BindingKey, DividedSteps<'a>)> {
+        self.routes.iter().flat_map(move |route| {
+            let bindings = route.keys().zip(&route.bindings);
+            let wanted = bindings.filter(move |(key, _)| is_wanted(route, key));
+            wanted.map(move |(key, binding)| (key, divide_steps(route, binding)))
+        })
     }
 
     /// The parts of an original, for each binding that splits it.
     pub(crate) fn split(&self, original: &ArchivedMessage, at: ArrivalTime) -> Vec<SplitOriginal> {
         let subject = subject(&original.message, at);
-        let routes = self.routes.iter().filter(|it| it.takes_archived(original));
-        let bindings = routes.flat_map(|route| {
-            let bindings = route.keys().zip(&route.bindings);
-            bindings.map(move |(key, binding)| (key, divide_steps(route, binding)))
-        });
+        let takes = |route: &RouteSpec, _: &BindingKey| route.takes_archived(original);
+        let bindings = self.bindings(&takes);
         let splitting = bindings.filter(|(_, (steps, _))| steps.iter().any(|it| it.step.splits()));
-        let split = |(binding, (steps, behind)): (_, (Vec<_>, Vec<_>))| {
+        let split = |(_, (steps, behind)): (_, DividedSteps<'_>)| {
             let found = self.read(subject, &steps);
-            // A list contains each text of its parts, so only a condition can be about the list as a whole.
-            let is_about_whole = self.condition.is_some() && found.whole_matches;
-            let is_separable = found.has_matching_part() && !is_about_whole;
+            let is_separable = found.has_matching_part() && !self.is_about_whole(&found);
             let digest = |part| PayloadDigest::of(&subject.as_stored(&behind, part));
             let parts = found.parts.into_iter();
             SplitOriginal {
-                binding,
                 is_separable,
                 parts: parts
                     .map(|(part, matches)| (digest(part), matches))
@@ -147,27 +183,38 @@ impl ContentFilter {
         splitting.map(split).collect()
     }
 
+    /// Whether the filter matches something outside the parts of a list, which may then concern all of them.
+    fn is_about_whole(&self, found: &MessageParts) -> bool {
+        match &self.text {
+            // A list contains each text of its parts.
+            Some(text) if self.condition.is_none() => {
+                let in_parts = found
+                    .parts
+                    .iter()
+                    .map(|(part, _)| text.count_in(part.bytes()));
+                text.count_in(&found.whole) != in_parts.sum::<usize>()
+            }
+            _ => found.whole_matches,
+        }
+    }
+
     /// On how many messages the condition has failed since the last call, and its first error.
     pub fn take_failures(&self) -> Option<(u64, String)> {
         let (count, first) = std::mem::take(&mut self.undecided.lock().failures);
         Some((count, first?))
     }
 
-    /// How many messages since the last call lack the text in their bytes, and could not be read as text.
-    pub(crate) fn take_not_text(&self) -> u64 {
-        std::mem::take(&mut self.undecided.lock().not_text)
+    /// The same filter, which also looks into the lists of the messages that it does not select: see [`Self::take_doubts`].
+    pub(crate) fn with_doubts(self) -> Self {
+        Self {
+            looks_into_lists: true,
+            ..self
+        }
     }
 
-    /// The route of a stored message, if its steps have not changed the payload, and could decode or split it.
-    fn route_before_steps(
-        &self,
-        binding: &BindingKey,
-        stored: &StoredMessage,
-    ) -> impl Iterator<Item = &RouteSpec> {
-        let is_unchanged = stored.emitted_by().is_none()
-            && (!stored.stage.is_ready() || stored.original_id().is_none());
-        let route = self.routes.iter().find(|it| it.name == binding.route);
-        route.filter(|_| is_unchanged).into_iter()
+    /// The messages since the last call that do not match, but may still be meant.
+    pub(crate) fn take_doubts(&self) -> DoubtfulMessages {
+        std::mem::take(&mut self.undecided.lock().doubtful)
     }
 
     fn matches<'a>(
@@ -182,51 +229,58 @@ impl ContentFilter {
         // A split makes no new text.
         let is_needed =
             |route: &&RouteSpec| self.condition.is_some() || has_step(route, |it| it.decodes());
-        let (mut failure, mut is_decided, mut is_text) = (None, false, false);
-        for steps in ways_to_read(routes.filter(is_needed)) {
-            let found = self.read(subject(message, at), &steps);
-            if found.matches() {
-                return true;
-            }
-            is_text |= str::from_utf8(&found.whole).is_ok();
-            is_decided |= found.failure.is_none();
-            failure = failure.or(found.failure);
-        }
-        if let Some(error) = failure.filter(|_| !is_decided) {
+        let subject = subject(message, at);
+        let chains = step_chains(routes.filter(is_needed));
+        let found: Vec<_> = chains.map(|steps| self.read(subject, &steps)).collect();
+        let matches = found.iter().any(MessageParts::matches);
+        let of_parts = found
+            .iter()
+            .filter(|it| !it.whole_matches)
+            .find_map(|it| it.part_error.as_ref());
+        let of_whole: Option<Vec<_>> = found.iter().map(|it| it.whole_error.as_ref()).collect();
+        let of_whole = of_whole.and_then(|mut all| all.pop()).filter(|_| !matches);
+        if let Some(error) = of_parts.filter(|_| self.condition.is_some()).or(of_whole) {
             let (count, first) = &mut self.undecided.lock().failures;
             *count += 1;
             first.get_or_insert_with(|| error.to_string());
-        } else if self.text.is_some() && !is_text {
-            self.undecided.lock().not_text += 1;
+        } else if !matches && self.looks_into_lists {
+            let mut wholes = found.iter().map(|it| &it.whole);
+            let is_binary =
+                self.text.is_some() && wholes.clone().all(|it| str::from_utf8(it).is_err());
+            let has_item = !is_binary && wholes.any(|it| self.matches_item_of(subject, it));
+            let doubtful = &mut self.undecided.lock().doubtful;
+            doubtful.not_text += u64::from(is_binary);
+            doubtful.with_matching_item += u64::from(has_item);
+        }
+        matches
+    }
+
+    /// Whether the condition is true for an object in a list of `payload`. A condition that is true for `{}` says
+    /// nothing about such an object.
+    fn matches_item_of(&self, subject: StepSubject<'_>, payload: &[u8]) -> bool {
+        let is_true =
+            |item: &Value| self.test(subject, &Payload::new(item.to_string())) == Ok(true);
+        if self.condition.is_none() || !payload.contains(&b'[') {
+            return false;
+        }
+        let document: Value = serde_json::from_slice(payload).unwrap_or_default();
+        let mut left = vec![&document];
+        while let Some(value) = left.pop() {
+            let items = value.as_array().map_or(&[][..], Vec::as_slice);
+            if items.iter().any(|item| item.is_object() && is_true(item)) {
+                return !is_true(&json!({}));
+            }
+            left.extend(
+                items
+                    .iter()
+                    .chain(value.as_object().into_iter().flat_map(|it| it.values())),
+            );
         }
         false
     }
 
-    fn payloads<'a>(
-        &self,
-        routes: impl Iterator<Item = &'a RouteSpec>,
-        message: &Message,
-        at: ArrivalTime,
-    ) -> Vec<Bytes> {
-        for mut steps in ways_to_read(routes).filter(|steps| !steps.is_empty()) {
-            if self.condition.is_none() {
-                let first_split = steps.iter().position(|it| it.step.splits());
-                steps.truncate(first_split.unwrap_or(steps.len()));
-            }
-            let found = self.read(subject(message, at), &steps);
-            if found.whole_matches {
-                return vec![found.whole];
-            } else if found.matches() {
-                let parts = found.parts.iter().filter(|(_, matches)| *matches);
-                return parts.map(|(part, _)| part.bytes().clone()).collect();
-            }
-        }
-        vec![message.payload.clone()]
-    }
-
     fn read(&self, subject: StepSubject<'_>, steps: &[&StepSpec]) -> MessageParts {
-        let test = |payload: &Payload| self.test(subject, payload);
-        subject.read(steps, &test, self.condition.is_none())
+        subject.read(steps, &|payload| self.test(subject, payload))
     }
 
     fn test(&self, subject: StepSubject<'_>, payload: &Payload) -> Result<bool, StepError> {
@@ -239,6 +293,11 @@ impl ContentFilter {
     }
 }
 
+/// Whether no step has changed the payload of a stored message.
+pub(crate) fn is_as_received(stored: &StoredMessage) -> bool {
+    stored.emitted_by().is_none() && (!stored.stage.is_ready() || stored.original_id().is_none())
+}
+
 const fn subject(message: &Message, received: ArrivalTime) -> StepSubject<'_> {
     StepSubject { message, received }
 }
@@ -249,14 +308,17 @@ fn has_step(route: &RouteSpec, is_wanted: impl Fn(&dyn Step) -> bool) -> bool {
 }
 
 /// Each different list of steps that decodes or splits a message of `routes`, or else one list without steps.
-fn ways_to_read<'a>(
+fn step_chains<'a>(
     routes: impl Iterator<Item = &'a RouteSpec>,
 ) -> impl Iterator<Item = Vec<&'a StepSpec>> {
-    let mut ways = routes.flat_map(|route| {
-        let has_own = |binding: &&BindingSpec| binding.steps.iter().any(|it| reads(&*it.step));
+    let mut chains = routes.flat_map(|route| {
+        let has_own =
+            |binding: &&BindingSpec| binding.steps.iter().any(|it| decodes_or_splits(&*it.step));
         let others = route.bindings.iter().skip(1).filter(has_own);
         let bindings = route.bindings.first().into_iter().chain(others);
         bindings.map(|binding| divide_steps(route, binding).0)
     });
-    [ways.next().unwrap_or_default()].into_iter().chain(ways)
+    [chains.next().unwrap_or_default()]
+        .into_iter()
+        .chain(chains)
 }

@@ -22,14 +22,14 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use bridge_core::{BindingKey, BoxFuture, MessageId};
+use bridge_core::{BoxFuture, MessageId};
 use bridge_trail::{ArchiveQuery, ArchivedMessage, ErasedPart};
 use tokio::runtime::Handle;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use self::parts::StoredParts;
-use self::selection::{DeleteSelection, Originals, Undecided};
+use self::selection::{DeleteSelection, Originals, RequiredOriginals, Undecided};
 use super::{JobId, JobObserver, JobState, JobStatus, JobTask};
 use crate::{Control, ControlError, ControlShared, MessageFilter};
 
@@ -277,13 +277,13 @@ impl DeleteWorker {
             (archived, lists) = self.search_archive()?;
         }
         let counts = self.count_entries()?;
-        let why = "some payloads are not text, and no `decode` of their route can read them, so they may \
-                   contain the text in another form. They stay. Select them by their topic, or leave them out with one";
-        self.fail(
-            "not_text",
-            self.selection.filter.content.take_not_text(),
-            why,
-        );
+        let doubtful = self.selection.filter.content.take_doubts();
+        let why = "some payloads are not text, and no `decode` of their route can read them, so they may contain the \
+                   text in another form. They stay. Select them by their topic, or exclude them with a topic filter";
+        self.fail("not_text", doubtful.not_text, why);
+        let why = "the expression is true for an item of a list in some messages, but no step makes a part of that item. \
+                   They stay. To delete them as a whole, write `any(.. | objects; EXPRESSION)`";
+        self.fail("matches_item", doubtful.with_matching_item, why);
         let failures = self.selection.filter.content.take_failures();
         // The error may quote a payload, and viewers read the notes.
         let why = "the expression fails on some messages, which stay; `find` with the same selection says \
@@ -302,8 +302,8 @@ impl DeleteWorker {
         }
         if let parts @ 1.. = counts.with_other_data {
             self.note(format!(
-                "other data: some stored messages go only because their list matches ({parts}). To keep \
-                 the other parts of a list, write the selection for one part"
+                "other data: some stored messages are whole lists, or parts that cannot be told from a matching one \
+                 ({parts}). The other parts stay only if the selection is true for a part, and not for its list"
             ));
         }
         Ok(DeletedCounts {
@@ -326,21 +326,17 @@ impl DeleteWorker {
     fn search_archive(&mut self) -> Result<(u64, u64), ControlError> {
         let topology = self.shared.runtime.topology.current();
         let (mut found, selection) = (BTreeSet::new(), &self.selection);
-        let (mut parts, mut lists) = (StoredParts::default(), 0);
+        let mut parts = StoredParts::default();
         let counted = self.pass(&selection.archive_query(), true, &mut |original| {
             let is_selected = selection.selects_archived(&topology.routes, original);
             if is_selected && selection.follows_matches() && found.len() <= selection::MAX_IDS {
                 found.insert(original.id);
             }
-            if is_selected && !selection.filter.content.is_empty() {
-                let splits = selection.split(original);
-                lists += u64::from(parts::have_other_data(&splits));
-                for split in splits
-                    .iter()
-                    .filter(|it| self.may_have_messages(&it.binding))
-                {
-                    parts.add(original.id, split);
-                }
+            if is_selected
+                && !selection.filter.content.is_empty()
+                && found.len() <= selection::MAX_IDS
+            {
+                parts.add(original.id, &selection.split(original));
             }
             is_selected
         })?;
@@ -349,7 +345,7 @@ impl DeleteWorker {
             job.looked_at += counted.looked_at;
         });
         selection::check_size(found.len())?;
-        selection::check_size(parts.len())?;
+        let lists = parts.with_other_parts.len() as u64;
         let archive = self.shared.runtime.trail.archive();
         let coverage = archive.coverage(&ArchiveQuery::default());
         let coverage = coverage.map_err(|error| ControlError::Archive(error.to_string()))?;
@@ -358,17 +354,25 @@ impl DeleteWorker {
         Ok((counted.erased, lists))
     }
 
-    /// Whether a binding has messages in its store or in memory, here or at another replica.
-    fn may_have_messages(&self, key: &BindingKey) -> bool {
-        let runtime = &self.shared.runtime;
-        let usage = runtime.store.usage(key);
-        usage.waiting() + usage.dead_letters.entries > 0
-            || self.shared.running_peers().is_some()
-            || (runtime.topology.binding(key)).is_some_and(|it| !it.in_memory().is_empty())
+    /// Reports those of these originals that the archive lacks.
+    fn require_archived(&self, required: RequiredOriginals) -> Result<(), ControlError> {
+        let why = "steps have changed some stored messages, and the archive lacks their originals, so the \
+                   selection may miss them. Select them by their topic, or by what they contain now. Every \
+                   delete by content gives this error as long as these messages are stored";
+        self.fail(
+            "original_missing",
+            self.count_missing(required.of_changed)?,
+            why,
+        );
+        if let lists @ 1.. = self.count_missing(required.of_plain_parts)? {
+            self.note(remains(&format!(
+                "stored parts of lists that an earlier delete has erased ({lists}); only the parts were searched"
+            )));
+        }
+        Ok(())
     }
 
-    /// Reports those of these originals that the archive lacks.
-    fn require_archived(&self, mut originals: Originals) -> Result<(), ControlError> {
+    fn count_missing(&self, mut originals: Originals) -> Result<u64, ControlError> {
         if let Some(period) = originals.period() {
             // Some of them may have come during the count.
             self.flush_archive()?;
@@ -377,11 +381,7 @@ impl DeleteWorker {
                 false
             })?;
         }
-        let why = "steps have changed some stored messages, and the archive lacks their originals, so the \
-                   selection may miss them. Select them by their topic, or by what they contain now. Every \
-                   delete by content gives this error as long as these messages are stored";
-        self.fail("original_missing", originals.count() as u64, why);
-        Ok(())
+        Ok(originals.count() as u64)
     }
 
     /// Names what a count has left open.
@@ -390,7 +390,7 @@ impl DeleteWorker {
             Undecided::Damaged => {
                 "damaged entries, which cannot be searched; a restart sets them aside"
             }
-            Undecided::UnlessArchived(_) | Undecided::NotArchived => {
+            Undecided::UnlessArchived(_) | Undecided::PlainPart(_) | Undecided::NotArchived => {
                 "stored messages that steps have changed; only what they contain now was searched"
             }
             Undecided::MadeByBridge => {
@@ -417,8 +417,9 @@ impl DeleteWorker {
         let count = self.pass_originals(true, &mut |original| {
             let splits = self.selection.split(original);
             let has_several = splits.iter().any(|it| it.parts.len() > 1);
-            lists +=
-                u64::from(parts::have_other_data(&splits) || has_several && filter.names_entries());
+            lists += u64::from(
+                parts::have_other_parts(&splits) || has_several && filter.names_entries(),
+            );
         })?;
         Ok((count, lists))
     }

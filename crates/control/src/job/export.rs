@@ -1,24 +1,23 @@
 //! Exports the messages of a selection with their payloads, as a stream of rows. The job has a thread of its own, and
 //! reads only as fast as its client takes the rows.
 //!
-//! | the selection has | the rows come from |
-//! |---|---|
-//! | a state of the store, a reason or entries | the queues and the dead letters |
-//! | the state of a message that has left | the archive, for the ids that the trail has with this state |
-//! | no state | the archive, and then the stored messages whose originals it does not keep |
+//! A selection of stored messages, by their state, reason or entries, reads only the store. Any other one goes on like this:
+//!
+//! ```text
+//! store, trail ─► ids of the originals ─► the archive ─► stored messages that had no original ─► report the rest
+//! ```
+//!
+//! So the job knows which payloads are missing, whatever the configuration was when their messages came.
 
+mod originals;
 mod rows;
 
-use std::collections::BTreeSet;
-use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{BindingKey, Bytes, MessageId, Step, Timestamp};
-use bridge_runtime::{ArchivePolicy, RouteSpec};
-use bridge_trail::{
-    ArchiveQuery, ArchivedMessage, GapCause, MessageOutcome, OutcomeKind, TrailGap, TrailQuery,
-};
+use bridge_core::{BindingKey, Bytes, Step};
+use bridge_runtime::RouteSpec;
+use bridge_trail::OutcomeKind;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::task::{JoinHandle, spawn_blocking};
@@ -28,15 +27,15 @@ use tokio_util::sync::CancellationToken;
 pub use self::rows::ExportFormat;
 use self::rows::{ExportedMessage, RowWriter};
 use super::{JobId, JobObserver, JobState, JobStatus, JobTask};
-use crate::find::{StepSubject, selects_original};
-use crate::{Control, ControlError, ControlShared, FoundMessage, MessageFilter, MessageState};
+use crate::find::{StepSubject, is_as_received};
+use crate::{
+    ContentFilter, Control, ControlError, ControlShared, FoundMessage, MessageFilter, MessageState,
+};
 
 /// The rows go to the client when they have this many bytes.
-const PIECE_BYTES: usize = 64 << 10;
+const CHUNK_BYTES: usize = 64 << 10;
 /// A client that takes nothing for this long has gone.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(300);
-/// The most ids of the trail in memory, at about 30 bytes each. For more, the job reads the trail again (I34).
-const MAX_IDS: usize = 200_000;
 /// How many waiting messages are read at once.
 const PAGE_SIZE: usize = 1_000;
 
@@ -58,7 +57,7 @@ pub struct Export {
 pub struct MessageExport {
     /// The job as it has begun.
     pub job: JobStatus,
-    pieces: mpsc::Receiver<Bytes>,
+    chunks: mpsc::Receiver<Bytes>,
     end: JoinHandle<JobStatus>,
 }
 
@@ -69,7 +68,7 @@ struct ExportWorker {
     cancelled: CancellationToken,
     filter: MessageFilter,
     rows: RowWriter,
-    pieces: mpsc::Sender<Bytes>,
+    chunks: mpsc::Sender<Bytes>,
     looked_at: u64,
     matched: u64,
     written_rows: u64,
@@ -80,16 +79,16 @@ struct ExportWorker {
 impl MessageExport {
     /// The next rows, each with its line end; `None` at the end.
     pub async fn next(&mut self) -> Option<Bytes> {
-        self.pieces.recv().await
+        self.chunks.recv().await
     }
 
-    /// Waits for the end of the job. Its state says whether the rows were all.
+    /// Waits for the end of the job. Its state says whether the export is complete.
     ///
     /// # Errors
     ///
     /// Returns [`ControlError::Stopping`] if the bridge has stopped first.
     pub async fn end(self) -> Result<JobStatus, ControlError> {
-        drop(self.pieces);
+        drop(self.chunks);
         self.end.await.map_err(|_| ControlError::Stopping)
     }
 }
@@ -109,24 +108,23 @@ impl Control {
     ) -> Result<MessageExport, ControlError> {
         let (shared, about) = (self.running()?, export.about);
         let job = JobStatus::new(shared.new_id(), JobTask::Export { about });
-        let (sender, pieces) = mpsc::channel(2);
-        let mut worker = ExportWorker {
+        let (sender, chunks) = mpsc::channel(2);
+        let worker = ExportWorker {
             cancelled: shared.add_job(&job)?,
             shared: shared.clone(),
             runtime: Handle::current(),
             id: job.id,
             filter: export.filter,
             rows: RowWriter::new(export.format, export.columns),
-            pieces: sender,
+            chunks: sender,
             looked_at: 0,
             matched: 0,
             written_rows: 0,
         };
-        worker.filter.with_payloads = true;
         let end = shared.run_job(job.clone(), observer, async move {
             JobState::of_thread(spawn_blocking(move || worker.run()).await)
         });
-        Ok(MessageExport { job, pieces, end })
+        Ok(MessageExport { job, chunks, end })
     }
 }
 
@@ -135,10 +133,9 @@ impl Control {
 impl ExportWorker {
     fn run(mut self) -> Result<(), ControlError> {
         match self.filter.state.map(MessageState::end) {
-            _ if self.filter.names_entries() => self.export_stored(|_| true)?,
-            Some(None | Some(OutcomeKind::DeadLetter)) => self.export_stored(|_| true)?,
-            Some(Some(end)) => self.export_by_outcome(end)?,
-            None => self.export_all()?,
+            _ if self.filter.names_entries() => self.export_store()?,
+            Some(None | Some(OutcomeKind::DeadLetter)) => self.export_store()?,
+            end => self.export_originals(end.flatten())?,
         }
         if let Some((count, error)) = self.filter.content.take_failures() {
             let why = format!("`where` fails on some messages, first with “{error}”");
@@ -150,238 +147,54 @@ impl ExportWorker {
         Ok(())
     }
 
-    /// Exports the originals, and the stored messages that have none.
-    fn export_all(&mut self) -> Result<(), ControlError> {
-        self.add_original_ids()?;
-        let (shared, query) = (self.shared.clone(), self.filter.archive_query());
-        let topology = shared.runtime.topology.current();
-        let begins = self.open_archive(&query)?;
-        let which = self.filter.which.clone();
-        let is_named = |route: &&RouteSpec| route.keys().any(|key| which.matches_binding(&key));
-        let routes: Vec<_> = topology.routes.iter().filter(is_named).collect();
-        // Of a route that is not in the file any more, nobody knows which messages it took.
-        let takes_all = routes.is_empty() || (which.route.is_none() && which.binding.is_none());
-        self.export_archived(query, &mut |filter, original| {
-            (takes_all || routes.iter().any(|route| route.takes_archived(original)))
-                && selects_original(filter, routes.iter().copied(), original)
-        })?;
-        let is_off = |route: &RouteSpec| route.archive == ArchivePolicy::Off;
-        let is_kept = |binding: Option<&BindingKey>| {
-            let mut own = routes
-                .iter()
-                .filter(|it| binding.is_some_and(|key| key.route == it.name));
-            !shared.runtime.trail.archive().is_off() && !own.any(|route| is_off(route))
-        };
-        self.export_stored(|found| {
-            let arrived = found
-                .original
-                .or(found.cause)
-                .unwrap_or(found.id)
-                .created_at();
-            !found.is_emitted && (!is_kept(found.binding.as_ref()) || Some(arrived) < begins)
-        })?;
-        if !is_kept(None) || routes.iter().any(|route| is_off(route)) {
-            let mut count = 0;
-            self.visit_trail(&which, &mut |record| {
-                let is_stored = matches!(record.outcome, MessageOutcome::DeadLetter(_));
-                count += u64::from(!is_stored && !is_kept(record.message_path.binding.as_ref()));
-            })?;
-            let why = "messages that have left the bridge have no payload, because their route has no archive; \
-                       `archive: { keep: 24h }` keeps them from the next start on";
-            self.fail("not_archived", count, why);
-        }
-        Ok(())
-    }
-
-    /// Exports the originals of the messages that have left the bridge with this outcome.
-    fn export_by_outcome(&mut self, end: OutcomeKind) -> Result<(), ControlError> {
-        if !self.wait(self.shared.flush_trail())? || self.shared.runtime.trail.is_off() {
-            let why = "the trail is off, or its latest records are not written yet";
-            self.fail("gaps", 1, why);
-        }
-        let begins = self.open_archive(&self.filter.archive_query())?;
-        let which = TrailQuery {
-            end: Some(end),
-            ..self.filter.which.clone()
-        };
-        let missing = self.shared.runtime.trail.gaps(which.since, which.until);
-        let missing = missing.map_err(|error| unreadable_trail(&error))?;
-        self.add_gaps(&missing.gaps, TrailGap::to_string);
-        // Without `since`, the operator asks for what the archive has.
-        let first = begins.filter(|_| which.begins().is_none());
-        let (mut after, mut is_last) = (None, false);
-        while !is_last {
-            let (mut ids, mut results) = (BTreeSet::new(), 0);
-            is_last = true;
-            self.visit_trail(&which, &mut |record| {
-                let id = record.original.or(record.cause).unwrap_or(record.id);
-                if record.is_emitted() {
-                    results += 1;
-                } else if Some(id) > after && Some(id.created_at()) >= first {
-                    ids.insert(id);
-                    is_last &= ids.len() <= MAX_IDS || ids.pop_last().is_none();
-                }
-            })?;
-            let why =
-                "the bridge does not keep the results of `aggregate` and `alarm` that have left it";
-            self.fail("not_kept", if is_last { results } else { 0 }, why);
-            after = ids.last().copied();
-            self.export_originals(ids)?;
-        }
-        Ok(())
-    }
-
-    fn export_originals(&mut self, mut ids: BTreeSet<MessageId>) -> Result<(), ControlError> {
-        let query = ArchiveQuery {
-            since: ids.first().map(|id| id.created_at()),
-            until: (ids.last()).map(|id| id.created_at().after(Duration::from_millis(1))),
-            ..ArchiveQuery::default()
-        };
-        if !ids.is_empty() {
-            self.export_archived(query, &mut |filter, original| {
-                let at = filter.which.clock.arrival(original.id, original.received);
-                ids.remove(&original.id) && filter.content.matches_original(original, at)
-            })?;
-        }
-        let why = "the trail has these messages, but the archive lacks their payloads";
-        self.fail("not_archived", ids.len() as u64, why);
-        Ok(())
-    }
-
-    /// The archive has a part or a redriven message under the id of its original.
-    fn add_original_ids(&mut self) -> Result<(), ControlError> {
-        if !self.filter.which.ids.is_empty() {
-            let found = self.wait(self.shared.all_with_ids(&self.filter.which.ids))??;
-            let originals = found.iter().filter_map(|it| it.original.or(it.cause));
-            self.filter.which.ids.extend(originals);
-        }
-        Ok(())
-    }
-
-    /// Waits for the latest messages, and reports what the archive lacks. Returns when the archive begins.
-    fn open_archive(&self, query: &ArchiveQuery) -> Result<Option<Timestamp>, ControlError> {
-        let archive = self.shared.runtime.trail.archive();
-        if archive.is_off() {
-            return archive
-                .problem()
-                .map_or(Ok(None), |it| Err(ControlError::Archive(it)));
-        }
-        if !self.wait(self.shared.flush_archive())? {
-            let why = "the messages of the last seconds may be missing, because they are not in the archive yet";
-            self.fail("gaps", 1, why);
-        }
-        let (begins, gaps) = self
-            .shared
-            .archive_gaps(query)
-            .map_err(|it| unreadable(&it))?;
-        self.add_gaps(&gaps, TrailGap::in_archive);
-        Ok(begins)
-    }
-
-    fn add_gaps(&self, gaps: &[TrailGap], describe: fn(&TrailGap) -> String) {
-        for gap in gaps.iter().filter(|gap| gap.cause != GapCause::Stopped) {
-            // Old messages are always deleted, so that is only a gap if the selection begins before.
-            let is_beginning = matches!(gap.cause, GapCause::Retention | GapCause::BeforeBeginning);
-            if is_beginning && self.filter.which.begins().is_none() {
-                self.shared.note_job(self.id, describe(gap));
-            } else {
-                self.fail("gaps", 1, &describe(gap));
-            }
-        }
-    }
-
-    fn export_archived(
-        &mut self,
-        mut query: ArchiveQuery,
-        selects: &mut dyn FnMut(&MessageFilter, &ArchivedMessage) -> bool,
-    ) -> Result<(), ControlError> {
-        let archive = self.shared.runtime.trail.archive().clone();
-        if archive.is_off() {
-            return Ok(());
-        }
-        query.oldest_first = true;
-        let (mut scan, before) = (
-            archive.scan(&query).map_err(|it| unreadable(&it))?,
-            self.looked_at,
-        );
-        while let Some(block) = scan.next_block().map_err(|it| unreadable(&it))? {
-            if let Some(gap) = &block.gap {
-                self.fail("gaps", 1, &gap.in_archive());
-            }
-            for (_, original) in &block.messages {
-                self.require_client()?;
-                if selects(&self.filter, original) {
-                    let at = self
-                        .filter
-                        .which
-                        .clock
-                        .arrival(original.id, original.received);
-                    let payloads = self.filter.content.payloads_of_original(original, at);
-                    let subject = StepSubject {
-                        message: &original.message,
-                        received: at,
-                    };
-                    self.add(&ExportedMessage::new(original.id, subject), &payloads)?;
-                }
-            }
-            self.looked_at += block.count;
-            let all = ((self.looked_at - before) * 100).checked_div(scan.percent().into());
-            self.show_progress(all.map(|all| before + all));
-            self.require_client()?;
-        }
-        Ok(())
-    }
-
-    fn export_stored(
-        &mut self,
-        is_wanted: impl Fn(&FoundMessage) -> bool,
-    ) -> Result<(), ControlError> {
-        let (control, store) = (Control::of(&self.shared), self.shared.runtime.store.clone());
+    /// Exports the selected messages as the store has them.
+    fn export_store(&mut self) -> Result<(), ControlError> {
+        let store = &self.shared.runtime.store;
         let mut bindings = store.bindings();
         bindings.retain(|key| self.filter.which.matches_binding(key));
         let usage = bindings.iter().map(|key| store.usage(key));
-        let stored: u64 = usage.map(|it| it.waiting() + it.dead_letters.entries).sum();
-        let (all, mut cursor) = (self.looked_at + stored, None);
+        self.show_progress(Some(
+            usage.map(|it| it.waiting() + it.dead_letters.entries).sum(),
+        ));
+        let (content, mut found_entries) = (self.filter.content.clone(), 0);
+        self.visit_store(&mut |worker, found| {
+            (worker.looked_at, found_entries) = (worker.looked_at + 1, found_entries + 1);
+            worker.add_stored(found, &content).map(drop)
+        })?;
+        let named = std::collections::BTreeSet::from_iter(&self.filter.entries).len() as u64;
+        let why = "a named entry is gone, belongs to another store, or does not match the rest of the selection";
+        self.fail("not_found", named.saturating_sub(found_entries), why);
+        Ok(())
+    }
+
+    /// Calls `each` with the stored messages that match the selection, whatever they say.
+    fn visit_store(
+        &mut self,
+        each: &mut dyn FnMut(&mut Self, &FoundMessage) -> Result<(), ControlError>,
+    ) -> Result<(), ControlError> {
+        let filter = MessageFilter {
+            content: ContentFilter::default(),
+            with_payloads: true,
+            ..self.filter.clone()
+        };
+        let (control, mut cursor) = (Control::of(&self.shared), None);
         loop {
-            let page =
-                self.wait(control.locate_stored(&self.filter, PAGE_SIZE, cursor.as_ref()))??;
+            let page = self.wait(control.locate_stored(&filter, PAGE_SIZE, cursor.as_ref()))??;
             if let Some(problem) = page.store_problem {
-                self.fail(
-                    "gaps",
-                    1,
-                    &format!("the shared queue cannot be read: {problem}"),
+                self.add_gap(&format!("the shared queue cannot be read: {problem}"));
+            }
+            if page.damaged > 0 {
+                self.add_gap("the disk has lost some stored messages");
+            }
+            if page.has_unknown_keys {
+                self.add_gap(
+                    "a route that is not in the file has messages, whose keys may not be known",
                 );
             }
-            self.fail(
-                "damaged",
-                page.damaged,
-                "the disk has lost some stored messages",
-            );
-            let why = "a route that is not in the file has messages, whose keys may not be known";
-            self.fail(
-                "unknown_keys",
-                (page.has_unknown_keys && cursor.is_none()).into(),
-                why,
-            );
-            self.looked_at += page.messages.len() as u64;
-            for found in page.messages.iter().filter(|found| is_wanted(found)) {
-                let Some((stored, binding)) = found.stored.as_ref().zip(found.binding.as_ref())
-                else {
-                    continue;
-                };
-                let at = self.filter.which.clock.arrival(stored.id, stored.received);
-                let subject = StepSubject {
-                    message: &stored.message,
-                    received: at,
-                };
-                let message = ExportedMessage {
-                    entry: found.place.entry(),
-                    ..ExportedMessage::new(stored.id, subject)
-                };
-                let payloads = self.filter.content.payloads_of_stored(binding, stored, at);
-                self.add(&message, &payloads)?;
-            }
-            self.show_progress(Some(all));
+            page.messages
+                .iter()
+                .try_for_each(|found| each(self, found))?;
+            self.show_progress(None);
             self.require_client()?;
             cursor = page.next;
             if cursor.is_none() {
@@ -390,32 +203,40 @@ impl ExportWorker {
         }
     }
 
-    fn visit_trail(
-        &self,
-        query: &TrailQuery,
-        each: &mut dyn FnMut(bridge_trail::TrailRecord),
-    ) -> Result<(), ControlError> {
-        let damaged = self.shared.runtime.trail.visit(query, |record| {
-            each(record);
-            self.require_client().is_ok()
-        });
-        if damaged.map_err(|error| unreadable_trail(&error))? > 0 {
-            self.fail(
-                "gaps",
-                1,
-                "a part of the trail is damaged; `mqtt-bridge trail verify` names it",
-            );
+    /// Exports a stored message if `content` matches it, and returns whether it does.
+    fn add_stored(
+        &mut self,
+        found: &FoundMessage,
+        content: &ContentFilter,
+    ) -> Result<bool, ControlError> {
+        let Some((stored, binding)) = found.stored.as_ref().zip(found.binding.as_ref()) else {
+            return Ok(false);
+        };
+        let subject = StepSubject {
+            message: &stored.message,
+            received: self.filter.which.clock.arrival(stored.id, stored.received),
+        };
+        if !content.matches_stored(binding, stored, subject.received) {
+            return Ok(false);
         }
-        self.require_client()
+        let message = ExportedMessage {
+            entry: found.place.entry(),
+            ..ExportedMessage::new(stored.id, subject)
+        };
+        self.add(&message, &|_, key| key == binding && is_as_received(stored))?;
+        Ok(true)
     }
 
+    /// Exports a message. `reads_it` says which bindings decode and split it.
     fn add(
         &mut self,
         message: &ExportedMessage<'_>,
-        payloads: &[Bytes],
+        reads_it: &dyn Fn(&RouteSpec, &BindingKey) -> bool,
     ) -> Result<(), ControlError> {
         self.matched += 1;
-        for payload in payloads {
+        let payloads =
+            (self.filter.content).payloads(message.subject, reads_it, self.rows.has_columns());
+        for payload in &payloads {
             match self.rows.add(message, payload) {
                 Ok(rows) => self.written_rows += rows,
                 Err(error) => self.shared.change_job(self.id, |job| {
@@ -429,7 +250,7 @@ impl ExportWorker {
                     }
                 }),
             }
-            if self.rows.len() >= PIECE_BYTES {
+            if self.rows.len() >= CHUNK_BYTES {
                 self.send()?;
             }
         }
@@ -438,10 +259,10 @@ impl ExportWorker {
 
     /// Gives the rows to the client, and waits if it is behind.
     fn send(&mut self) -> Result<(), ControlError> {
-        let piece = self.rows.take();
-        if !piece.is_empty() {
+        let chunk = self.rows.take();
+        if !chunk.is_empty() {
             let sent =
-                self.wait(async { timeout(CLIENT_TIMEOUT, self.pieces.send(piece)).await })?;
+                self.wait(async { timeout(CLIENT_TIMEOUT, self.chunks.send(chunk)).await })?;
             sent.ok()
                 .and_then(Result::ok)
                 .ok_or(ControlError::Stopping)?;
@@ -461,7 +282,7 @@ impl ExportWorker {
 
     /// Fails if the job is cancelled, or its client has disconnected.
     fn require_client(&self) -> Result<(), ControlError> {
-        if self.cancelled.is_cancelled() || self.pieces.is_closed() {
+        if self.cancelled.is_cancelled() || self.chunks.is_closed() {
             return Err(ControlError::Stopping);
         }
         Ok(())
@@ -473,15 +294,16 @@ impl ExportWorker {
         self.runtime.block_on(work).ok_or(ControlError::Stopping)
     }
 
+    /// Reports why messages may be missing. Each reason counts once.
+    fn add_gap(&self, why: &str) {
+        let note = format!("gaps: {why}");
+        let mut is_new = false;
+        self.shared
+            .change_job(self.id, |job| is_new = !job.notes.contains(&note));
+        self.fail("gaps", is_new.into(), why);
+    }
+
     fn fail(&self, outcome: &'static str, count: u64, why: &str) {
         self.shared.fail_job(self.id, outcome, count, why);
     }
-}
-
-fn unreadable(error: &io::Error) -> ControlError {
-    ControlError::Archive(error.to_string())
-}
-
-fn unreadable_trail(error: &io::Error) -> ControlError {
-    ControlError::Failed(format!("the trail cannot be read: {error}"))
 }

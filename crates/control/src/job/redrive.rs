@@ -21,8 +21,7 @@ use super::{JobId, JobObserver as _, JobState, JobStatus, JobTask};
 use crate::moves::{DeadLetterAction, MessageFacts};
 use crate::scan::{DeadLetterReader, ReadOrder, ScannedEntry};
 use crate::{
-    ControlError, ControlShared, DeadLetterFilter, EntryId, EntryOutcome, EntryResult, Redrive,
-    RedriveOptions, Selection,
+    ControlError, ControlShared, DeadLetterFilter, EntryId, EntryOutcome, EntryResult, Selection,
 };
 
 /// How many entries a job moves at a time.
@@ -33,6 +32,26 @@ const SHORT_QUEUE: u64 = 64;
 const MAX_PAUSE: Duration = Duration::from_millis(100);
 /// How long a cancelled job waits for answers of the store.
 const CANCEL_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// How to redrive.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct RedriveOptions {
+    /// Only report what would happen.
+    pub dry_run: bool,
+    /// How long to wait for the verdict of each entry. `None` does not wait.
+    pub wait: Option<Duration>,
+}
+
+/// A redrive that may become a job.
+#[derive(Debug, Clone)]
+pub struct Redrive {
+    /// The dead letters.
+    pub selection: Selection,
+    /// The selection in words.
+    pub about: String,
+    /// A job does not wait for verdicts: it counts them.
+    pub options: RedriveOptions,
+}
 
 pub(crate) struct RedriveWorker {
     shared: Arc<ControlShared>,
@@ -88,7 +107,7 @@ impl RedriveWorker {
                 }
                 Selection::Ids(_) | Selection::Matching { .. } => 0,
             },
-            has_call: report.has_call(),
+            is_awaited: report.is_awaited(),
             ..JobStatus::new(shared.new_id(), JobTask::Redrive { about, dry_run })
         };
         let worker = Self {
@@ -123,7 +142,7 @@ impl RedriveWorker {
         let ended = join_all(all.iter_mut().map(|it| self.run_binding(it))).await;
         (self.shared).fail_expression(self.id, self.selection.take_expression_failures());
         // A call waits for the verdicts itself.
-        if !self.report.has_call() {
+        if !self.report.is_awaited() {
             let outcomes = join_all(all.iter_mut().map(|it| it.outcomes.finish(&it.binding)));
             self.cancelled.run_until_cancelled(outcomes).await;
         }
@@ -403,7 +422,7 @@ impl RedriveWorker {
         let makes_room =
             *by == EntryOutcome::QueueFull && binding.is_some_and(|it| it.is_sending());
         wait.filter(|_| {
-            makes_room || !self.report.has_call() || !progress.stall_timer.is_too_long_for_call()
+            makes_room || !self.report.is_awaited() || !progress.stall_timer.is_too_long_for_call()
         })
     }
 
@@ -430,7 +449,10 @@ impl RedriveWorker {
                 self.shared.count_refused(result);
             }
         }
-        self.report.on_results(self.id, &results);
+        // A dry run has done nothing to an entry, so an observer has nothing to record.
+        if !self.options.dry_run || self.report.is_awaited() {
+            self.report.on_results(self.id, &results);
+        }
     }
 
     async fn pause(&self, time: Duration) {

@@ -112,8 +112,12 @@ async fn i21_redriven_failures_that_fill_the_queue_are_all_delivered() {
     arrive(&fixture, &["x1", "x2"]);
     fixture.acknowledges(2).await;
     route.steps = specs(false, [positive()]);
+    // A redrive fills only half of a queue, so the queue becomes smaller afterwards.
+    route.bindings[0].queue.max_entries = 4;
     fixture.reload(&route);
     redrive(&fixture, None).await;
+    route.bindings[0].queue.max_entries = 2;
+    fixture.reload(&route);
     fixture.waits(0, (2, 0, 0)).await;
     fixture.go_live().await;
     gets(&fixture, 0, &["x1", "x2"]).await;

@@ -11,6 +11,7 @@ use bridge_trail::{GapCause, OperatorAction, Trail};
 use super::messages::hints;
 use super::selection::{invalid, read};
 use crate::app::AppState;
+use crate::audit::ACTIONS;
 use crate::auth::{PASSED_ON, Principal};
 use crate::problem::{Problem, ProblemDetails};
 use crate::request::{Json, Query, count, instant};
@@ -18,30 +19,6 @@ use crate::types::{ActionPage, ActionQuery, ActionView, MAX_PAGE_SIZE};
 
 /// The default size of a page.
 const DEFAULT_PAGE_SIZE: u64 = 100;
-/// Each action that the trail can have. `purge` is from earlier releases.
-const ACTIONS: [&str; 20] = [
-    "cancel",
-    "delete",
-    "export",
-    "give-up",
-    "import",
-    "inject",
-    "leave",
-    "pause",
-    "purge",
-    "read",
-    "reassign",
-    "reconnect",
-    "redrive",
-    "reload",
-    "resend",
-    "resume",
-    "resync",
-    "search",
-    "tap with payloads",
-    "try",
-];
-
 /// List who did what, the newest first: every change, and every reading of payloads.
 #[utoipa::path(
     get, path = "/api/v1/actions", tag = "actions", operation_id = "actions",
@@ -88,6 +65,9 @@ pub(crate) async fn list(
     let time = |text: &str| instant(text, app.clock.wall());
     let since = read("since", asked.since.as_ref(), time)?;
     let until = read("until", asked.until.as_ref(), time)?;
+    if until.is_some() && since > until {
+        return Err(invalid("until", "it is before `since`"));
+    }
     let is_complete = app.auditor.flush().await;
     let found =
         app.read_trail(move |trail| Ok((trail.actions(since)?, gaps(trail, since, until)?)));

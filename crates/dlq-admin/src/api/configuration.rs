@@ -8,7 +8,7 @@ use crate::app::AppState;
 use crate::auth::Principal;
 use crate::bridge::ReloadError;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
-use crate::request::{self, Json, Query};
+use crate::request::{self, Json, NoBody, Query};
 use crate::types::{ConfigurationView, ReloadPlan, ReloadResponse};
 
 /// The largest configuration file.
@@ -75,6 +75,7 @@ pub(crate) async fn reload(
     State(app): State<Arc<AppState>>,
     who: Principal,
     mut query: Query,
+    _: NoBody,
 ) -> Result<Json<ReloadResponse>, Problem> {
     let force = query.take("force", crate::request::boolean)? == Some(true);
     query.end()?;

@@ -61,7 +61,10 @@ pub(crate) async fn list(
     query.end()?;
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     let page = app.control.list(&filter, limit, cursor.as_ref()).await;
-    Ok(Json(DeadLetterPage::of(page?, &app)))
+    Ok(Json(DeadLetterPage {
+        expression_failures: filter.take_expression_failures(),
+        ..DeadLetterPage::of(page?, &app)
+    }))
 }
 
 /// Count the dead letters that match a filter. The number is exact, unless the bridge has to search
@@ -84,11 +87,8 @@ pub(crate) async fn total(
     let filter = asked.search_dead_letters(&app, &who).await?;
     query.end()?;
     let total = app.control.total(&filter, COUNT_TIMEOUT).await;
-    let failures = filter
-        .search
-        .and_then(|it| it.filter.content.take_failures());
     Ok(Json(DeadLetterTotal {
-        expression_failures: failures.map(|(count, _)| count),
+        expression_failures: filter.take_expression_failures(),
         ..total?.into()
     }))
 }
@@ -111,7 +111,8 @@ pub(crate) async fn groups(
     let asked = MessageQuery::take(&mut query)?;
     let filter = asked.search_dead_letters(&app, &who).await?;
     query.end()?;
-    let groups = app.control.groups(&filter).await?;
+    let mut groups = app.control.groups(&filter).await?;
+    groups.is_complete &= filter.take_expression_failures().is_none();
     Ok(Json(DeadLetterGroupList::of(groups, &app)))
 }
 

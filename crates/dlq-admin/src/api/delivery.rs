@@ -15,7 +15,7 @@ use super::replicas::refresh_others;
 use crate::app::AppState;
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
-use crate::request::{self, Json, Path, Query, batch_status, name};
+use crate::request::{self, Json, NoBody, Path, Query, batch_status, name};
 use crate::types::{
     InjectRequest, InjectResponse, InjectResult, PauseResponse, PropertiesInput, ReconnectResponse,
     ResyncResponse,
@@ -43,6 +43,7 @@ pub(crate) async fn pause(
     who: Principal,
     Path(path): Path<(String, String)>,
     query: Query,
+    _: NoBody,
 ) -> Result<Response, Problem> {
     query.end()?;
     set(&app, &who, &path, true).await
@@ -65,6 +66,7 @@ pub(crate) async fn resume(
     who: Principal,
     Path(path): Path<(String, String)>,
     query: Query,
+    _: NoBody,
 ) -> Result<Response, Problem> {
     query.end()?;
     set(&app, &who, &path, false).await
@@ -137,6 +139,7 @@ pub(crate) async fn reconnect(
     who: Principal,
     Path(session): Path<String>,
     query: Query,
+    _: NoBody,
 ) -> Result<Json<ReconnectResponse>, Problem> {
     query.end()?;
     let session = name(&session).map_err(|_| ControlError::NoSuchSession)?;
@@ -184,6 +187,7 @@ pub(crate) async fn resync(
     who: Principal,
     Path(route): Path<String>,
     query: Query,
+    _: NoBody,
 ) -> Result<Json<ResyncResponse>, Problem> {
     query.end()?;
     let route = name(&route).map_err(|_| ControlError::NoSuchRoute)?;

@@ -16,7 +16,7 @@ use crate::audit::{AuditGuard, AuditRecord};
 use crate::auth::Principal;
 use crate::mailbox::ForwardedResponse;
 use crate::problem::{Elsewhere, Problem, ProblemDetails, ProblemKind};
-use crate::request::{Json, Path, Query};
+use crate::request::{Json, NoBody, Path, Query};
 use crate::types::{DeletedView, HeldUpView, JobList, JobOutcomesView, JobView};
 
 /// The most jobs in a list.
@@ -116,6 +116,7 @@ pub(crate) async fn cancel(
     who: Principal,
     Path(id): Path<String>,
     query: Query,
+    _: NoBody,
 ) -> Result<Json<JobView>, Problem> {
     query.end()?;
     let id = parse(&id)?;
@@ -177,20 +178,19 @@ impl JobAudit {
         let audited = Self::begin(record).await?;
         let job = start(audited.clone())
             .await
-            .inspect_err(|error| audited.tell(error));
+            .inspect_err(|error| audited.record_end(error));
         job.map_err(|error| match error {
             ControlError::OnStandby => Problem::new(ProblemKind::NotResent, error.to_string()),
             other => other.into(),
         })
     }
 
-    pub(super) fn act(&self) -> MutexGuard<'_, AuditGuard> {
+    pub(super) fn guard(&self) -> MutexGuard<'_, AuditGuard> {
         self.0.lock()
     }
 
-    /// Records the end.
-    pub(super) fn tell(&self, outcome: impl Display) {
-        self.act().ended(outcome);
+    pub(super) fn record_end(&self, outcome: impl Display) {
+        self.guard().ended(outcome);
     }
 }
 
@@ -199,11 +199,11 @@ impl JobObserver for JobAudit {
         let results = results
             .iter()
             .map(|EntryResult { id, outcome }| (id, outcome.as_str(), format!(" by job {job}")));
-        self.act().record_outcomes(results);
+        self.guard().record_outcomes(results);
     }
 
     fn ended(&self, job: &JobStatus) {
-        self.tell(format_args!("job {} {}", job.id, summary(job)));
+        self.record_end(format_args!("job {} {}", job.id, summary(job)));
     }
 }
 

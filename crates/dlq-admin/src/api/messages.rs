@@ -18,7 +18,7 @@ use bridge_control::{EntryId, EntryOutcome, FindCursor, FoundPage, RedriveVerdic
 use crate::app::AppState;
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
-use crate::request::{self, Json, Path, Query, batch_status, count};
+use crate::request::{self, Json, NoBody, Path, Query, batch_status, count};
 use crate::types::{
     GiveUpResponse, MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery, MessageView,
     TryResponse,
@@ -57,7 +57,7 @@ pub(crate) async fn list(
     let asked = MessageQuery::take(&mut query)?;
     let reads_content = asked.reads_content();
     asked.authorize(&who)?;
-    let filter = asked.search(&app).await?;
+    let filter = asked.validate_with_names(&app).await?;
     let limit = query
         .take("limit", count(1, MAX_PAGE_SIZE))?
         .unwrap_or(DEFAULT_PAGE_SIZE);
@@ -85,13 +85,16 @@ pub(crate) async fn list(
         act.ended(page.as_ref().map_or_else(ToString::to_string, shown));
     }
     let page = page?;
-    let hints = if reads_content {
+    let mut hints = if reads_content {
         hints::of_content(&page, &filter, &*app.bridge)
     } else if page.messages.is_empty() {
         hints::hints(&page, &filter, &*app.bridge)
     } else {
         Vec::new()
     };
+    if reads_content && !app.has_configuration {
+        hints.push("no step has decoded or split the payloads, because the routes are not known: use --config in place of --data-dir".to_owned());
+    }
     let attributed = attribution::whereabouts(&app, &page.messages).await;
     let mut previews = Vec::new();
     if let Some(archive) = page.archive.as_ref().filter(|_| shows_steps) {
@@ -196,6 +199,7 @@ pub(crate) async fn try_now(
     who: Principal,
     Path(id): Path<String>,
     mut query: Query,
+    _: NoBody,
 ) -> Result<Response, Problem> {
     let wait = query
         .take("wait", request::wait)?
@@ -247,6 +251,7 @@ pub(crate) async fn give_up(
     who: Principal,
     Path(id): Path<String>,
     query: Query,
+    _: NoBody,
 ) -> Result<Response, Problem> {
     query.end()?;
     let id = entry(&id)?;

@@ -18,7 +18,7 @@ use crate::app::{AppState, MemberReport, OtherReplicas, POLL_INTERVAL};
 use crate::auth::Principal;
 use crate::mailbox::{CallState, ForwardedRequest, ForwardedResponse};
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
-use crate::request::{Json, Query};
+use crate::request::{Json, NoBody, Query};
 use crate::types::{ConditionView, LeaveView, List, ReplicaRole, ReplicaView};
 
 /// The path at which a replica reads the pauses and the logouts at once. Only other replicas reach it.
@@ -248,6 +248,7 @@ pub(crate) async fn leave(
     State(app): State<Arc<AppState>>,
     who: Principal,
     mut query: Query,
+    _: NoBody,
 ) -> Result<(StatusCode, Json<LeaveView>), Problem> {
     let force = query.take("force", crate::request::boolean)? == Some(true);
     query.end()?;

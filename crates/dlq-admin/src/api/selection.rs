@@ -145,14 +145,23 @@ impl MessageQuery {
         Ok(filter)
     }
 
-    /// Like [`Self::validate`], for a call that reads. An empty answer must not hide a mistyped name (I41).
-    pub(crate) async fn search(&self, app: &AppState) -> Result<MessageFilter, Problem> {
-        let filter = self.validate(app.clock.wall(), &app.control)?;
+    /// Like [`Self::validate`], and checks [the names](Self::require_known_binding).
+    pub(crate) async fn validate_with_names(
+        &self,
+        app: &AppState,
+    ) -> Result<MessageFilter, Problem> {
+        self.require_known_binding(app).await?;
+        self.validate(app.clock.wall(), &app.control)
+    }
+
+    /// Refuses a route or a binding that does not exist. An empty answer must not hide a mistyped name (I41).
+    pub(crate) async fn require_known_binding(&self, app: &AppState) -> Result<(), Problem> {
+        let (route, binding) = self.route_and_binding()?;
         // A data folder does not name a binding that has had no message.
-        if app.has_configuration {
-            app.control.require_binding(&filter.which).await?;
+        if app.has_configuration && (route.is_some() || binding.is_some()) {
+            app.control.require_binding(route, binding).await?;
         }
-        Ok(filter)
+        Ok(())
     }
 
     /// Answers name a binding as `route/binding`, so `binding` may have this form too.
@@ -231,7 +240,7 @@ impl MessageQuery {
         who: &Principal,
     ) -> Result<DeadLetterFilter, Problem> {
         self.authorize(who)?;
-        self.search(app).await?;
+        self.require_known_binding(app).await?;
         let filter = self.dead_letters(app.clock.wall(), &app.control)?;
         if self.reads_content() {
             let record = app.audit(who, "search", FilterDisplay(&filter));

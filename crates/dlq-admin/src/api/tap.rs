@@ -83,7 +83,7 @@ pub(crate) async fn tap(
     let payload = query.take("payload", crate::request::boolean)?;
     let rate = query.take("rate", count(1, 1_000))?.unwrap_or(DEFAULT_RATE);
     query.end()?;
-    place.search(&app).await?;
+    place.require_known_binding(&app).await?;
     let asked = [
         ("route", route.as_ref().map(ToString::to_string)),
         ("binding", binding.as_ref().map(ToString::to_string)),

@@ -122,6 +122,9 @@ pub struct DeadLetterPage {
     /// Whether `total` is exact. It is always exact for a filter by route, binding, reason and
     /// time. For a topic or a message id, there may be more if the search took too long.
     pub total_is_exact: bool,
+    /// On how many dead letters `where` has failed while this page was read. They do not count as matches.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expression_failures: Option<u64>,
     /// The ids of entries that cannot be read, because the disk has lost them. They can be deleted.
     /// Each one counts as an entry of the page.
     pub unreadable: Vec<String>,
@@ -144,7 +147,7 @@ pub struct DeadLetterTotal {
 pub struct DeadLetterGroupList {
     /// The largest group first.
     pub items: Vec<DeadLetterGroupView>,
-    /// Whether the groups have every dead letter that matches the filter.
+    /// Whether the groups have every dead letter that matches the filter. It is also `false` if `where` has failed on one.
     pub is_complete: bool,
 }
 

@@ -91,7 +91,10 @@ async fn a_viewer_learns_nothing_of_a_payload() {
     let found = fixture.ask_as(Reader, "GET", "/api/v1/messages", "").await;
     assert_eq!(json(&found)["items"][0]["key"], "top-secret");
     let open = CALLS.iter().filter(|(method, path, least)| {
-        *method == "GET" && *least == Viewer && *path != "/tap" && !path.contains('{')
+        *method == "GET"
+            && *least == Viewer
+            && !["/tap", "/openapi.json"].contains(path)
+            && !path.contains('{')
     });
     for (method, path, _) in open {
         let path = format!("/api/v1{path}");

@@ -183,6 +183,10 @@ impl Step for Decode {
         }
     }
 
+    fn splits(&self) -> bool {
+        self.format == DecodedFormat::SparkplugValues
+    }
+
     fn decodes(&self) -> bool {
         self.durability() == Durability::Volatile
     }

@@ -27,7 +27,7 @@ pub(crate) fn losses(session: &Name, stats: &SessionStats) -> impl Iterator<Item
     let causes = [
         (
             stats.sessions_lost,
-            "times that the broker no longer had the session, with its waiting messages",
+            "the broker no longer had the session, so all its messages until the bridge subscribed again are lost; lost sessions",
         ),
         (
             stats.deleted_unread,

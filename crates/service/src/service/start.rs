@@ -132,9 +132,9 @@ impl Service {
         let metrics = metrics::new_registry();
         let runtime = idle_runtime(config, &environment, &*storage, clock, trail, &metrics)?;
         runtime.handle().use_record(&recorder);
-        let filters = ExpressionCompiler::new(Some(config));
+        let expressions = ExpressionCompiler::new(Some(config));
         let controller =
-            Controller::new(runtime.handle().clone()).with_expressions(filters.clone());
+            Controller::new(runtime.handle().clone()).with_expressions(expressions.clone());
         if let Some(peers) = storage.replica().and_then(Replica::peers) {
             controller.control().search_peers(peers);
         }
@@ -144,7 +144,7 @@ impl Service {
         });
         let observed = ObserverParts {
             overview: runtime.overview(),
-            filters,
+            expressions,
             metrics,
             storage: storage.clone(),
             recorder: recorder.clone(),

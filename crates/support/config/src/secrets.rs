@@ -102,7 +102,11 @@ fn contains_a_secret(text: &str) -> bool {
                 .splitn(4, '/')
                 .nth(3)
                 .is_some_and(|path| path.len() >= 8);
-    let has_login = text.contains(':') && text.contains('@') || lower.contains("password=");
+    // An expression has a space or a bar between the two: `{a: (.b|@base64)}`.
+    let mut words =
+        text.split(|it: char| !text.contains("://") && (it.is_whitespace() || it == '|'));
+    let has_login =
+        words.any(|word| word.contains(':') && word.contains('@')) || lower.contains("password=");
     let has_pair = text.split_whitespace().any(|word| {
         let name = word.split_once([':', '=']).map(|(name, _)| name);
         name.is_some_and(|name| !name.contains("${") && names_a_secret(name))

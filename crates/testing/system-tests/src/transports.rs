@@ -99,7 +99,7 @@ pub async fn assert_hidden_from_viewers(site: &ConformanceSetup, value: &str) {
         assert!(arguments == "status" || all.contains(value), "{all}");
         assert!(!seen.contains(value), "{seen}");
     }
-    let events = site.api("GET", "events").await.to_string();
-    let mut quotations = events.split('“').skip(1);
-    assert!(quotations.any(|text| text.contains(value)), "{events}");
+    // Nothing can erase the trail, so an incident has no text of a server for any role.
+    let incidents = site.api("GET", "incidents").await.to_string();
+    assert!(!incidents.contains(value), "{incidents}");
 }

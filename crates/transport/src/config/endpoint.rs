@@ -79,7 +79,7 @@ impl Endpoint {
 }
 
 impl fmt::Display for Endpoint {
-    /// As a URL without secrets: a query may contain a token, so it is left out.
+    /// As a URL without secrets: a query or a long path may contain a token, so it is left out.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let scheme = match (&self.websocket, &self.tls) {
             (None, None) => "mqtt",
@@ -92,10 +92,13 @@ impl fmt::Display for Endpoint {
             BrokerAddress::Unix(path) => write!(f, "{scheme}+unix://{}", path.display())?,
         }
         match &self.websocket {
-            Some(WebSocket { path, .. }) => match path.split_once('?') {
-                Some((path, _)) => write!(f, "{path}?…"),
-                None => f.write_str(path),
-            },
+            Some(WebSocket { path, .. }) => {
+                let (path, query) = path
+                    .split_once('?')
+                    .map_or((&**path, ""), |it| (it.0, "?…"));
+                // The usual paths are short: `/mqtt`, `/ws`.
+                write!(f, "{}{query}", if path.len() > 8 { "/…" } else { path })
+            }
             None => Ok(()),
         }
     }

@@ -28,12 +28,16 @@ pub(crate) struct ExportArgs {
     output: Option<PathBuf>,
 }
 
-/// Exports complete dead letters. The exit status is 1 if some cannot be read, by the bridge or by `--where`.
+/// Exports complete dead letters. The exit status is 1 if some cannot be read.
 pub(super) fn run(args: &ExportArgs) -> anyhow::Result<ExitCode> {
     let query = args.selection.query()?;
     let call = api::export(&query);
     local::read_or_connect(&args.source, async |client| {
-        let is_decided = super::list::mention_failures(client, &query).await?;
+        if !super::list::mention_failures(client, &query).await? {
+            return output::fail(
+                "nothing was exported; change the expression so that it works on all dead letters",
+            );
+        }
         let mut writer = ExportWriter::open(args.output.as_deref())?;
         let (mut written, mut unreadable) = (0, 0);
         let exported = client.for_each_line(&call, |line| {
@@ -57,6 +61,6 @@ pub(super) fn run(args: &ExportArgs) -> anyhow::Result<ExitCode> {
                 "{unreadable} cannot be read because the disk has lost them\n"
             ))?;
         }
-        Ok(exit::status(unreadable == 0 && is_decided))
+        Ok(exit::status(unreadable == 0))
     })
 }

@@ -36,8 +36,13 @@ pub(crate) struct ListArgs {
 pub(super) fn run(args: &ListArgs) -> anyhow::Result<ExitCode> {
     let query = args.selection.query()?;
     local::read_or_connect(&args.source, async |client| {
-        mention_failures(client, &query).await?;
-        list(client, args, &query).await
+        let is_decided = mention_failures(client, &query).await?;
+        let listed = list(client, args, &query).await?;
+        Ok(if is_decided {
+            listed
+        } else {
+            crate::exit::status(false)
+        })
     })
 }
 

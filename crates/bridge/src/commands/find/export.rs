@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use anyhow::anyhow;
+use anyhow::bail;
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{JobView, MessageQuery};
 use clap::Args;
@@ -24,7 +24,7 @@ const END_INTERVAL: Duration = Duration::from_millis(20);
 /// The options of an export.
 #[derive(Debug, Args)]
 pub(super) struct ExportArgs {
-    /// Write all selected messages with their payloads, the oldest first
+    /// Write all selected messages with their payloads
     #[arg(long, value_name = "FORMAT", value_parser = ["csv", "jsonl"], help_heading = HEADING,
           conflicts_with_all = ["payload", "by_topic", "limit", "json"])]
     pub(super) export: Option<String>,
@@ -41,6 +41,7 @@ pub(super) async fn export(
     client: &AdminClient,
     (format, args): (&str, &ExportArgs),
     query: &MessageQuery,
+    is_configured: bool,
 ) -> anyhow::Result<ExitCode> {
     let mut writer = ExportWriter::open(args.output.as_deref())?;
     let call = api::export_messages(query, format, args.columns.as_deref());
@@ -48,7 +49,25 @@ pub(super) async fn export(
     let id = stream.job().unwrap_or_default().to_owned();
     let copied = copy_rows(client, &id, &mut stream, &mut writer).await;
     // `find` would answer a `ClientError` with a second export, from the data folder.
-    let job = copied.map_err(|error| anyhow!("the export is cut off: {error:#}"))?;
+    let job = match copied {
+        Ok(job) => job,
+        Err(error) => {
+            let job = client
+                .call(api::job(&id))
+                .await
+                .ok()
+                .filter(|it| it.state != "running");
+            let why = job.map(|it| {
+                [vec![format!("its job is {}", it.state)], it.notes]
+                    .concat()
+                    .join("; ")
+            });
+            bail!(
+                "the export is cut off: {}",
+                why.unwrap_or_else(|| format!("{error:#}"))
+            );
+        }
+    };
     let Some(job) = job else {
         return Ok(ExitCode::SUCCESS);
     };
@@ -67,6 +86,9 @@ pub(super) async fn export(
         ),
     });
     job.notes.iter().for_each(|note| text.sentence(note));
+    if !is_configured {
+        text.line("no step has decoded or split the payloads, because the routes are not known: use --config in place of --data-dir");
+    }
     output::eprint(text)?;
     Ok(exit::status(jobs::is_complete(&job) && job.done > 0))
 }

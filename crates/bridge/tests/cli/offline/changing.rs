@@ -265,9 +265,10 @@ async fn an_interrupted_offline_redrive_reports_its_progress() {
 
 #[tokio::test]
 async fn i13_the_bounds_of_the_configuration_hold_offline() {
+    // A redrive fills at most half of the three places.
     let folder = many(5).await;
     let answer = done(folder.path(), &["redrive --binding levels --yes"]);
     assert!(answer.contains("exit status 1"), "{answer}");
-    assert!(answer.contains("3 of 5 moved"), "{answer}");
-    assert_eq!(answer.matches("  queue_full").count(), 2, "{answer}");
+    assert!(answer.contains("1 of 5 moved"), "{answer}");
+    assert_eq!(answer.matches("  queue_full").count(), 4, "{answer}");
 }

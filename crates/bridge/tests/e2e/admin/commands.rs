@@ -2,7 +2,7 @@
 
 use bridge_system_tests::deployment::Deployment;
 use bridge_system_tests::in_both_deployments;
-use bridge_testkit::{CertificateAuthority, Mosquitto, RawClient, numbered, wait_for};
+use bridge_testkit::{CertificateAuthority, Mosquitto, RawClient, RawPublish, numbered, wait_for};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
@@ -201,12 +201,8 @@ async fn a_job_continues_when_the_command_stops_watching_it(deployment: Deployme
     let topics: Vec<&str> = topics.iter().map(String::as_str).collect();
     env.refused(&topics).await;
     env.ask("bindings pause all/out").await;
-    let job = env.json("dead-letters redrive --all --yes --detach").await;
     let mut watching = env
-        .command(&format!(
-            "jobs show {} --follow",
-            job["id"].as_str().unwrap()
-        ))
+        .command("dead-letters redrive --all --yes")
         .spawn()
         .unwrap();
     let mut errors = BufReader::new(watching.stderr.take().unwrap());
@@ -414,8 +410,13 @@ async fn a_redrive_of_six_times_its_queue_moves_all_if_the_destination_is_health
     });
     let env = builder.with_admin().start_denying().await;
     let topics: Vec<String> = (0..600).map(|n| format!("bad/{n}")).collect();
-    env.refused(&Vec::from_iter(topics.iter().map(String::as_str)))
-        .await;
+    // A burst would wait in the short queue, where a refused message is deferred first.
+    for (count, some) in (1..).zip(topics.chunks(50)) {
+        env.publish(some.iter().map(|topic| RawPublish::new(topic, "1")))
+            .await;
+        env.until("they are refused", |it| it.dead_letters == 50 * count)
+            .await;
+    }
     env.destination.reload(GRANTING).await;
     let mut receiver = env.subscriber().await;
 
@@ -453,11 +454,27 @@ async fn i41_an_unknown_name_or_an_option_that_cannot_apply_is_an_error() {
         ("/messages?steps=true", 422),
         ("/messages?since=1h&until=2h", 422),
         ("/actions?action=remove", 422),
+        ("/actions?since=1h&until=2h", 422),
     ] {
         assert_eq!(
             env.admin().ask("GET", path, "").await.status,
             status,
             "{path}"
+        );
+    }
+    let ignored = env
+        .admin()
+        .ask("POST", "/config/reload", r#"{"dry_run":true}"#)
+        .await;
+    assert_eq!(ignored.status, 422, "{ignored:?}");
+    let page = env.admin().get("/dead-letters?where=.a.b%3D%3D1").await;
+    assert_eq!(page["expression_failures"], 1);
+    for command in ["list", "export"] {
+        assert_eq!(
+            env.ask(&format!("dead-letters {command} --where .a.b==1"))
+                .await
+                .code,
+            1
         );
     }
 }

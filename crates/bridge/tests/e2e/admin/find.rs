@@ -52,7 +52,8 @@ async fn i30_a_message_is_found_by_its_key_and_its_payload_wherever_it_is(deploy
             let expected = "ORDER-4711  orders  erp/orders";
             assert_eq!(found.matches(expected).count(), lines, "{found}");
             // The other order may be in progress at another replica, which a note below the table says.
-            let table = found.lines().filter(|it| !it.contains("at other replicas"));
+            let table = found.lines().take_while(|it| !it.starts_with("incidents"));
+            let table = table.filter(|it| !it.contains("at other replicas"));
             assert_eq!(table.count(), 1 + lines, "{found}");
         }
     }

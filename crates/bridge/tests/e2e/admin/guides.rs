@@ -122,7 +122,7 @@ async fn i32_curl_finds_an_outage_a_loss_a_kill_a_greedy_filter_and_a_silent_met
     let guide = fs::read_to_string(file("../../docs/src/last-night.md")).unwrap();
     let said = bash(&env, &blocks(&guide, "sh").concat()).await;
 
-    let filter = "route.1.filter: 4 in, 4 dropped, 0 out";
+    let filter = "telemetry/cloud route.1.filter: 4 in, 4 dropped, 0 out";
     assert_says(
         &said,
         &[
@@ -191,4 +191,27 @@ node operate.mjs",
         file("tests/clients/operate.mts").display()
     ))
     .await;
+}
+
+#[tokio::test]
+async fn the_calls_with_curl_in_the_chapters_on_export_and_erasing_work() {
+    let _ = ["curl", "jq"].map(require_program);
+    let env = telemetry("", Mosquitto::builder()).await;
+    let reading = r#"{"customer":42,"temperature":-3.2,"unit":"°C"}"#;
+    env.publish([RawPublish::new("sensors/yard", reading)])
+        .await;
+    until_answer(&env, "/topics", r#""total":1"#).await;
+    let chapters = ["api-guide", "export", "erase"]
+        .map(|it| fs::read_to_string(file(&format!("../../docs/src/{it}.md"))).unwrap());
+    let calls = chapters[1..].iter().flat_map(|it| blocks(it, "sh"));
+    let calls: String = calls.filter(|it| it.starts_with("api ")).collect();
+
+    let said = bash(
+        &env,
+        &format!("{}{calls}cat day.csv", blocks(&chapters[0], "sh")[0]),
+    )
+    .await;
+
+    assert_says(&said, &["topic,temp,unit", ",sensors/yard,-3.2,°C"]);
+    until_answer(&env, "/jobs", r#""archived":1"#).await;
 }

@@ -83,7 +83,11 @@ async fn refusing_a_forgery(log_format: &str) -> Scripted {
 async fn a_refused_message_forges_nothing_in_the_log_in_commands_and_in_exports() {
     let mut env = refusing_a_forgery("text").await;
     let admin = env.admin();
-    for path in ["/dead-letters", "/dead-letters/export", "/incidents"] {
+    for path in [
+        "/dead-letters",
+        "/dead-letters/export",
+        "/messages/export?state=dead_letter",
+    ] {
         assert_harmless(path, &admin.ask("GET", path, "").await.body);
     }
     let letters = admin.get("/dead-letters").await;

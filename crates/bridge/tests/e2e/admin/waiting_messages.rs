@@ -31,8 +31,14 @@ async fn a_waiting_message_is_found_shown_tried_and_given_up(deployment: Deploym
         Deployment::Replicas => ["queued at replica replica-"; 2],
     };
     let found = wait_for("the search names the obstacle", TIMEOUT, async || {
-        Some(env.ask("find good/#").await.out)
-            .filter(|it| it.matches("Connection refused").count() == 2)
+        Some(env.ask("find good/#").await.out).filter(|it| {
+            it.lines()
+                .skip(1)
+                .take(2)
+                .filter(|row| row.contains("Connection refused"))
+                .count()
+                == 2
+        })
     })
     .await;
     for (line, place) in found.lines().skip(1).zip(places) {

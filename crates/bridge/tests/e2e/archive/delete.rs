@@ -151,11 +151,11 @@ async fn erase_one_customer(orders: u64) {
 
     let (secret, all) = (name(ERASED), orders / CUSTOMERS);
     let expected = counts((orders - delivered) / CUSTOMERS, 0, all);
-    let (counted, _) = delete_many(&env, &format!("--text {secret} --dry-run")).await;
+    let (counted, _) = delete_many(&env, &format!("orders --text {secret} --dry-run")).await;
     assert_eq!(counted, expected);
     assert_eq!(places(&env, &secret), [true, true]);
     let (began, before) = (Instant::now(), arrived.distinct());
-    let (_, said) = delete_many(&env, &format!("--text {secret} --yes")).await;
+    let (_, said) = delete_many(&env, &format!("orders --text {secret} --yes")).await;
     let meanwhile = arrived.distinct() - before;
     println!(
         "{said}after {:?}; {meanwhile} other messages passed",
@@ -417,7 +417,8 @@ async fn shop_with_lists(steps: &str) -> Fixture {
     let env = shop(steps).await;
     env.run("bindings pause all/out").await;
     let reading = |list: u64, customer: u64| json!({ "customer": customer, "name": name(customer), "order": 20 * list + customer });
-    let list = |list| json!({ "readings": Vec::from_iter((0..20).map(|it| reading(list, it))) });
+    let list =
+        |list| json!({ "readings": (0..20).map(|it| reading(list, it)).collect::<Vec<_>>() });
     env.publish((0..10).map(|it| RawPublish::new("orders", list(it).to_string())))
         .await;
     env.queued(200).await;
@@ -453,9 +454,12 @@ async fn a_second_customer_is_erased_from_the_parts_of_lists_that_the_archive_ha
     let env = shop_with_lists("split: '.readings[]'").await;
     env.run("delete --where .customer==7 --yes").await;
 
-    let deleted = delete(&env, "--where .customer==8 --yes").await;
+    let said = env.run("delete --where .customer==8 --yes").await;
 
-    assert_eq!(deleted, counts(10, 0, 0));
+    assert_says(
+        &said,
+        &["10 waiting messages", "only the parts were searched"],
+    );
     env.queued(180).await;
 }
 
@@ -469,6 +473,89 @@ async fn the_count_says_if_a_selection_for_whole_lists_takes_other_customers_alo
 
     assert_says(
         &said,
-        &["200 waiting messages", "write the selection for one part"],
+        &[
+            "200 waiting messages",
+            "true for a part, and not for its list",
+        ],
     );
+}
+
+const TWO_CUSTOMERS: &str =
+    r#"{"site":5,"readings":[{"customer":42,"kwh":1.5},{"customer":7,"kwh":"n/a"}]}"#;
+
+#[tokio::test]
+async fn i41_a_delete_is_no_success_if_it_cannot_reach_a_customer_in_a_list() {
+    for (steps, condition, failure) in [
+        ("", ".customer==42", "matches_item"),
+        (
+            "split: '.readings[] | {kwh}'",
+            ".customer==42",
+            "matches_item",
+        ),
+        (
+            "split: '.readings[] | {id: .customer, kwh: (.kwh | tonumber)}'",
+            ".id==42",
+            "expression_failed",
+        ),
+        (
+            "split: '.readings[]'",
+            "(.kwh//0|tonumber)==9",
+            "expression_failed",
+        ),
+    ] {
+        let env = shop(steps).await;
+        env.publish([RawPublish::new("orders", TWO_CUSTOMERS)])
+            .await;
+        env.until("it has settled", |it| it.received > 0 && it.is_drained())
+            .await;
+
+        let said = env.ask(&format!("delete --where {condition} --yes")).await;
+
+        assert_says(&said.all(), &["exit 1", failure]);
+        env.ask("delete --where any(..|objects;.customer==42) --yes")
+            .await;
+        assert_eq!(places(&env, "n/a"), [false, false], "{steps}");
+    }
+}
+
+#[tokio::test]
+async fn the_count_names_each_waiting_message_that_may_be_of_another_customer() {
+    let whole_list = ("topics: ['t/#']", "topics: ['t/#', orders]");
+    for (steps, edit, selection, waiting, with_other_data) in [
+        // The steps make both parts equal.
+        (
+            "split: '.readings[]', transform: '1'",
+            None,
+            "--where .customer==42",
+            2,
+            3,
+        ),
+        // The text is also outside the parts, so it may name the owner of all.
+        ("split: '.readings[]'", None, "--text 5", 2, 2),
+        // Another route has the whole list.
+        (
+            "split: '.readings[]'",
+            Some(whole_list),
+            "--where .customer==42",
+            2,
+            2,
+        ),
+    ] {
+        let env = shop(steps).await;
+        if let Some((from, to)) = edit {
+            env.replace(from, to);
+            env.run("reload").await;
+        }
+        for route in ["all", "live"] {
+            env.run(&format!("bindings pause {route}/out")).await;
+        }
+        env.publish([RawPublish::new("orders", TWO_CUSTOMERS)])
+            .await;
+        env.queued(2).await;
+
+        let counted = delete(&env, &format!("{selection} --dry-run")).await;
+
+        let counted = [&counted["waiting"], &counted["with_other_data"]];
+        assert_eq!(counted, [waiting, with_other_data], "{steps}, {selection}");
+    }
 }

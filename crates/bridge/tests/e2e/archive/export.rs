@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use bridge_system_tests::deployment::Deployment;
 use bridge_system_tests::in_both_deployments;
-use bridge_testkit::{Mosquitto, RawProperty, RawPublish};
+use bridge_testkit::{Mosquitto, RawProperty, RawPublish, TestConfig};
 use serde_json::{Value, json};
 
 use super::{ARCHIVE, cbor_of_customer};
-use crate::fixture::{Fixture, assert_says};
+use crate::fixture::{Fixture, GRANTING, SHORT_DEFERRAL, assert_says, run};
 
 /// Reads CSV as a spreadsheet does, and leaves out the id and the time of each row.
 fn cells(text: &str) -> Vec<Vec<String>> {
@@ -32,8 +32,7 @@ async fn column(env: &Fixture, words: &str, name: &str) -> Vec<Value> {
 }
 
 async fn with_steps(steps: &str) -> Fixture {
-    let builder =
-        Fixture::builder(|config| config.top(ARCHIVE).route(&format!("steps: [{steps}]")));
+    let builder = Fixture::builder(|config| config.top(ARCHIVE).route(format!("steps: [{steps}]")));
     builder.with_admin().to(Mosquitto::builder()).await
 }
 
@@ -56,7 +55,7 @@ async fn many_payloads_are_one_stream_and_one_audit_record(deployment: Deploymen
     }
     assert_eq!(
         numbers,
-        Vec::from_iter((1..COUNT).step_by(2).map(Value::from))
+        (1..COUNT).step_by(2).map(Value::from).collect::<Vec<_>>()
     );
     let actions = env.run("actions").await;
     assert_eq!(actions.matches("export").count(), 1, "{actions}");
@@ -118,7 +117,7 @@ async fn a_state_selects_the_originals_of_messages_that_have_left_or_the_stored_
     let env = with_steps("filter: '.n != 2', transform: '{m: .n}'").await;
     let reading = |n: u64| RawPublish::new("t", json!({ "n": n }).to_string());
     env.publish([1, 2].map(reading)).await;
-    env.drained(2).await;
+    env.drained(1).await;
     env.run("bindings pause all/out").await;
     env.publish([reading(3)]).await;
     env.queued(1).await;
@@ -148,7 +147,17 @@ async fn an_export_has_decoded_payloads_and_only_the_matching_parts_of_a_list() 
 
     let whole = r#"[{"customer":1},{"customer":2}]"#;
     assert_eq!(column(&env, "t", "payload").await, [whole]);
-    assert_eq!(column(&env, "t --columns .[]", "customer").await, [1, 2]);
+    assert_eq!(
+        column(&env, "t --columns {customer}", "customer").await,
+        [1, 2]
+    );
+    let part = column(
+        &env,
+        "--where .customer==2 --columns {customer}",
+        "customer",
+    )
+    .await;
+    assert_eq!(part, [2]);
     let part = column(&env, "--where .customer==2", "payload").await;
     assert_eq!(part, [r#"{"customer":2}"#]);
 }
@@ -206,5 +215,72 @@ async fn i41_without_an_archive_an_export_has_the_waiting_messages_and_names_the
     for said in [running, stopped] {
         assert_eq!(said.json()["payload"], "waiting");
         assert_says(&said.all(), &["exit 1", "not_archived 1", "no archive"]);
+    }
+}
+
+#[tokio::test]
+async fn an_export_has_the_waiting_parts_of_an_erased_list_and_names_the_erased_ones() {
+    let env = with_steps("split: '.[]'").await;
+    let list = |first: u32| {
+        RawPublish::new(
+            "t",
+            json!([{ "customer": first }, { "customer": 42 }]).to_string(),
+        )
+    };
+    env.publish([list(1)]).await;
+    env.drained(2).await;
+    env.run("bindings pause all/out").await;
+    env.publish([list(2)]).await;
+    env.queued(2).await;
+    env.run("delete --where .customer==42 --yes").await;
+
+    let said = env.ask("find t --export jsonl --columns {customer}").await;
+
+    assert_eq!(said.json()["customer"], 2);
+    assert_says(
+        &said.all(),
+        &["exit 0", "a delete has erased their originals (1)"],
+    );
+}
+
+#[tokio::test]
+async fn an_export_finds_each_original_once_by_what_only_the_trail_knows() {
+    let config = |config: TestConfig| {
+        config
+            .top(ARCHIVE)
+            .binding("topic: 'bad/{topic}'")
+            .binding(SHORT_DEFERRAL)
+    };
+    let mut env = Fixture::builder(config).start_denying().await;
+    env.refused(&["t"]).await;
+    env.ask("dead-letters redrive --all --yes --wait 20s").await;
+    env.until("it is refused again", |it| {
+        it.dead_letters == 1 && it.is_drained()
+    })
+    .await;
+    env.destination.reload(GRANTING).await;
+    env.run("dead-letters redrive --all --yes --wait 20s").await;
+
+    for selection in ["t", "bad/t", "--state delivered"] {
+        assert_eq!(
+            column(&env, selection, "payload").await,
+            ["21.5"],
+            "{selection}"
+        );
+    }
+    env.bridge.stop().await;
+    let folder = env.installation.data_dir();
+    for (route, rows) in [("all", 1), ("other", 0)] {
+        let words = [
+            "find",
+            "--route",
+            route,
+            "--export",
+            "jsonl",
+            "--data-dir",
+            folder.to_str().unwrap(),
+        ];
+        let said = run(&words, &[], b"").await;
+        assert_eq!(said.out.lines().count(), rows, "{}", said.all());
     }
 }

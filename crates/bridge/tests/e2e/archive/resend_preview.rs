@@ -40,7 +40,7 @@ async fn find_shows_what_was_sent_until_the_steps_change_and_then_says_so() {
     let found = env.run("find --text 4711").await;
     let corrected = r#"{"order":4711,"price":12.99}"#;
     let now = format!("now they give: {corrected}");
-    assert_says(&found, &["the steps have changed since", &now]);
+    assert_says(&found, &["the steps or the clock have changed since", &now]);
     assert!(!found.contains("sent: {"), "{found}");
 }
 

@@ -605,7 +605,7 @@ async fn i34_a_million_messages_are_exported_within_64_mib_while_traffic_flows()
         let mut lines = BufReader::new(export.stdout.take().unwrap()).lines();
         assert_eq!(
             lines.next_line().await.unwrap().unwrap(),
-            "id,received,topic,n"
+            "message_id,received,topic,n"
         );
         for n in 0..COUNT {
             let line = lines.next_line().await.unwrap().unwrap();

@@ -128,12 +128,12 @@ async fn i25_a_hostile_payload_costs_one_dead_letter_and_a_redrive_runs_the_corr
         .await;
 
     let steps = admin.get("/bindings").await["items"][0]["steps"].clone();
-    let counts = |step, dropped, failed| json!({ "step": step, "dropped": dropped, "merged": 0, "added": 0, "failed": failed });
+    let counts = |step, input: u64, dropped: u64, failed: u64| json!({ "step": step, "in": input, "out": input - dropped - failed, "dropped": dropped, "merged": 0, "added": 0, "failed": failed });
     assert_eq!(
         steps,
         json!([
-            counts("route.1.filter", 1, 2),
-            counts("route.2.transform", 0, 3)
+            counts("route.1.filter", 7, 1, 2),
+            counts("route.2.transform", 4, 0, 3)
         ])
     );
     wait_for("`find` names the step", TIMEOUT, async || {

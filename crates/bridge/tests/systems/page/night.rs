@@ -55,6 +55,9 @@ async fn i32_the_page_shows_an_outage_a_loss_a_kill_a_greedy_filter_and_a_silent
         .sees("the bridge was killed or lost its power")
         .await;
     page.browser.sees("no longer had the session").await;
+    page.browser
+        .sees("a step has dropped 100 % of its messages")
+        .await;
     assert!(page.count(".bars rect.bad").await >= 2);
     page.browser
         .sees("route.1.filter (. > 100): 4 in, 4 dropped, 0 out")
@@ -114,7 +117,10 @@ async fn the_page_shows_why_a_step_fails_and_saves_an_export_as_a_file() {
     page.browser.sees("The file has 1 row.").await;
     let file = async || std::fs::read_to_string(downloads.path().join("messages.csv")).ok();
     let file = wait_for("the file", TIMEOUT, file).await;
-    assert!(file.starts_with("id,received,topic,raw\r\n"), "{file}");
+    assert!(
+        file.starts_with("message_id,received,topic,raw\r\n"),
+        "{file}"
+    );
     assert!(file.ends_with(",meters/1,{broken\r\n"), "{file}");
     assert_eq!(page.violations().await, Vec::<String>::new());
 }

@@ -157,7 +157,9 @@ async fn a_delivered_order_shows_what_was_sent_and_is_sent_again_only_with_the_c
     // A search by topic leads to the payloads too.
     page.fill("message", &format!("sensors/#{ENTER}")).await;
     page.click("a", "Payload").await;
-    browser.sees("the steps have changed since").await;
+    browser
+        .sees("the steps or the clock have changed since")
+        .await;
     browser.sees("confirmed by its digest").await;
     assert_eq!(page.violations().await, [""; 0]);
 }

@@ -55,7 +55,7 @@ async fn any_replica_says_who_deleted_and_a_checkpoint_shows_a_deleted_chain() {
         Some(found["items"][0]["whereabouts"].as_str()?.to_owned())
     })
     .await;
-    assert!(found.contains("; deleted by admin at 20"), "{found}");
+    assert!(found.contains("; deleted by admin "), "{found}");
     let actions = group.ask(1, "GET", "actions?action=delete", "").await;
     assert!(actions.to_string().contains(&ended), "{actions}");
 

@@ -286,7 +286,7 @@ async fn i41_one_delete_erases_a_customer_at_all_replicas() {
         .unwrap();
     subscriber.subscribe(&[("t/#", 1)]).await.unwrap();
     all.queue_orders(&["ada", "bob"], 15).await;
-    let deleted = json!({ "waiting": 15, "dead_letters": 0, "archived": 15 });
+    let deleted = json!({ "waiting": 15, "dead_letters": 0, "archived": 15, "with_other_data": 0 });
     for dry_run in [true, false] {
         let request = json!({ "filter": { "key": "ada" }, "dry_run": dry_run });
         let job = all

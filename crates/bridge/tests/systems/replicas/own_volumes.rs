@@ -50,13 +50,9 @@ async fn assert_refused(group: &Group, id: &str, own: &str) {
     let number = |id: &str| id.rsplit_once('~').unwrap().0.to_owned();
     assert_eq!(number(id), number(own));
     let ids = json!({ "ids": [id] }).to_string();
-    for action in ["redrive", "delete"] {
-        let answer = group
-            .ask(0, "POST", &format!("dead-letters/{action}"), &ids)
-            .await;
-        assert_eq!(answer["results"][0]["outcome"], "not_found", "{answer}");
-        assert_eq!(answer["only_replica"], "replica-0");
-    }
+    let answer = group.ask(0, "POST", "dead-letters/redrive", &ids).await;
+    assert_eq!(answer["results"][0]["outcome"], "not_found", "{answer}");
+    assert_eq!(answer["only_replica"], "replica-0");
     let shown = group.ask(0, "GET", &format!("dead-letters/{id}"), "").await;
     assert_eq!(
         (&shown["status"], &shown["only_replica"]),

@@ -11,7 +11,7 @@ use bridge_trail::{DropPolicy, MessageOutcome, TrailRecord};
 use futures_util::future::join_all;
 use tokio::time::{sleep, timeout};
 
-use super::selection::{MAX_IDS, Original, Originals, Undecided};
+use super::selection::{MAX_IDS, Original, Originals, RequiredOriginals, Undecided};
 use super::{DeleteRole, DeleteWorker, DeletedCounts};
 use crate::find::facts_of;
 use crate::moves::DeadLetterAction;
@@ -73,7 +73,7 @@ struct BusyEntries {
 impl DeleteWorker {
     pub(super) fn count_entries(&mut self) -> Result<DeletedCounts, ControlError> {
         let (mut counts, mut undecided) = (DeletedCounts::default(), BTreeMap::new());
-        let mut originals = Originals::default();
+        let mut originals = RequiredOriginals::default();
         for key in self.bindings() {
             self.wait(self.shared.runtime.until_ended(&key))?;
             let usage = self.shared.runtime.store.usage(&key);
@@ -110,17 +110,18 @@ impl DeleteWorker {
     fn count_page(
         &mut self,
         page: SelectedPage,
-        required: &mut Originals,
+        required: &mut RequiredOriginals,
         undecided: &mut BTreeMap<Undecided, u64>,
     ) -> Result<u64, ControlError> {
         self.change(|job| job.looked_at += page.looked_at);
         self.add_originals(&page.entries, &Originals::default())?;
         for why in page.undecided {
             match why {
-                Undecided::UnlessArchived(id) => required.add(Original::Id(id))?,
+                Undecided::UnlessArchived(id) => required.of_changed.add(Original::Id(id))?,
+                Undecided::PlainPart(id) => required.of_plain_parts.add(Original::Id(id))?,
                 _ => *undecided.entry(why).or_default() += 1,
             }
-            if required.count() == MAX_IDS {
+            if required.of_changed.count() + required.of_plain_parts.count() == MAX_IDS {
                 self.require_archived(std::mem::take(required))?;
             }
         }

@@ -3,46 +3,70 @@
 //! A step behind the `split` may have removed what the selection looks for. So the steps run on each part of the
 //! original again, and a stored part is known by its digest. A stored part with an unknown digest is deleted.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bridge_core::{MessageId, StoredMessage};
 use bridge_trail::PayloadDigest;
 
-use super::selection::MAX_IDS;
 use crate::find::SplitOriginal;
 
-/// Whether each part matches, by the id of its original and its digest in the store.
+/// The most parts in memory, at about 50 bytes each (I34).
+const MAX_KNOWN_PARTS: usize = 250_000;
+
+/// The parts of the matching originals.
 #[derive(Debug, Default)]
-pub(super) struct StoredParts(HashMap<(MessageId, PayloadDigest), bool>);
+pub(super) struct StoredParts {
+    /// By the id of the original and the digest in the store. If there are too many, the oldest ones are forgotten,
+    /// because these have most likely left the queue.
+    known: BTreeMap<(MessageId, [u8; 8]), PartMatch>,
+    /// The originals that have a part which does not match.
+    pub(super) with_other_parts: BTreeSet<MessageId>,
+}
+
+/// Whether the parts with one digest match.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum PartMatch {
+    All,
+    None,
+    /// The steps make the same payload of a part that matches, and of one that does not.
+    Some,
+}
 
 impl StoredParts {
-    /// Adds the parts of an original, unless the selection is about that original as a whole. The table stops growing
-    /// when it has more than [`MAX_IDS`].
-    pub(super) fn add(&mut self, original: MessageId, split: &SplitOriginal) {
-        if split.is_separable && self.len() <= MAX_IDS {
-            for (digest, matches) in &split.parts {
-                // Of two parts that the steps make equal, both go.
-                *self.0.entry((original, *digest)).or_default() |= matches;
+    /// Adds an original with its parts at each binding.
+    pub(super) fn add(&mut self, original: MessageId, splits: &[SplitOriginal]) {
+        self.with_other_parts
+            .extend(have_other_parts(splits).then_some(original));
+        let separable = splits.iter().filter(|split| split.is_separable);
+        for (digest, matches) in separable.flat_map(|split| &split.parts) {
+            let new = if *matches {
+                PartMatch::All
+            } else {
+                PartMatch::None
+            };
+            let known = self.known.entry((original, digest.0)).or_insert(new);
+            if *known != new {
+                *known = PartMatch::Some;
             }
+        }
+        while self.known.len() > MAX_KNOWN_PARTS {
+            self.known.pop_first();
         }
     }
 
-    pub(super) fn len(&self) -> usize {
-        self.0.len()
-    }
-
-    /// Whether a stored message is a matching part of `original`; `None` if that is not known.
-    pub(super) fn matches(&self, original: MessageId, stored: &StoredMessage) -> Option<bool> {
-        if self.0.is_empty() || !stored.stage.is_ready() {
+    /// Whether a stored message is a matching part of `original`, if that is known.
+    pub(super) fn get(&self, original: MessageId, stored: &StoredMessage) -> Option<PartMatch> {
+        if self.known.is_empty() || !stored.stage.is_ready() {
             return None;
         }
         let digest = PayloadDigest::of(&stored.message.payload);
-        self.0.get(&(original, digest)).copied()
+        self.known.get(&(original, digest.0)).copied()
     }
 }
 
-/// Whether an original has a part that does not match.
-pub(super) fn have_other_data(splits: &[SplitOriginal]) -> bool {
-    let mut parts = splits.iter().flat_map(|split| &split.parts);
-    parts.any(|(_, matches)| !matches)
+/// Whether an original has several parts, and one of them does not match.
+pub(super) fn have_other_parts(splits: &[SplitOriginal]) -> bool {
+    let has_other =
+        |it: &SplitOriginal| it.parts.len() > 1 && it.parts.iter().any(|(_, matches)| !matches);
+    splits.iter().any(has_other)
 }

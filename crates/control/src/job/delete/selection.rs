@@ -2,14 +2,15 @@
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{BindingKey, Message, MessageId, StoredMessage, Timestamp, View};
+use bridge_core::{BindingKey, Message, MessageId, Step, StoredMessage, Timestamp, View};
 use bridge_runtime::{ArchivePolicy, RouteSpec};
 use bridge_trail::{ArchiveQuery, ArchivedMessage, TrailGap};
 
-use super::parts::StoredParts;
-use crate::find::{EntryFacts, SplitOriginal, selects_original};
+use super::parts::{PartMatch, StoredParts};
+use crate::find::{EntryFacts, SplitOriginal, is_as_received, selects_original};
 use crate::{ControlError, ControlShared, MessageFilter, MessageState};
 
 /// The most ids that a job keeps in each of its sets, at about 30 bytes each.
@@ -39,6 +40,8 @@ pub(super) enum Undecided {
     Damaged,
     /// Steps have changed it, so it is decided only if the archive has this original.
     UnlessArchived(MessageId),
+    /// It is a part of this original, as that had it. An earlier delete may have erased the original for another part.
+    PlainPart(MessageId),
     /// Steps have changed it, and its route has no archive that the job reads.
     NotArchived,
     /// It is an event, or a result of `aggregate` or `alarm`. It has no original, but may quote a message.
@@ -57,10 +60,20 @@ pub(super) enum Original {
 #[derive(Debug, Default)]
 pub(super) struct Originals(BTreeSet<Original>);
 
+/// The originals that decide about stored messages, if the archive has them.
+#[derive(Debug, Default)]
+pub(super) struct RequiredOriginals {
+    /// See [`Undecided::UnlessArchived`].
+    pub(super) of_changed: Originals,
+    /// See [`Undecided::PlainPart`].
+    pub(super) of_plain_parts: Originals,
+}
+
 // === impl DeleteSelection ===
 
 impl DeleteSelection {
-    pub(super) fn new(filter: MessageFilter, uses_archive: bool) -> Self {
+    pub(super) fn new(mut filter: MessageFilter, uses_archive: bool) -> Self {
+        filter.content = filter.content.with_doubts();
         let mut rest = filter.clone();
         let has_digest = rest.which.digest.take().is_some();
         let has_content = !std::mem::take(&mut rest.content).is_empty();
@@ -99,9 +112,14 @@ impl DeleteSelection {
         if !self.has_originals(shared, binding) {
             return Some(Undecided::NotArchived);
         }
-        // An earlier delete may have erased the list for another part. This part is still as it was in the list.
-        let is_plain_part = self.was_archived(original) && ends_with_split(shared, binding);
-        (!is_plain_part).then_some(Undecided::UnlessArchived(original))
+        let steps = steps_of(shared, binding);
+        if self.was_archived(original)
+            && steps.iter().all(|it| it.decodes() || it.splits())
+            && splits(&steps)
+        {
+            return Some(Undecided::PlainPart(original));
+        }
+        Some(Undecided::UnlessArchived(original))
     }
 
     /// Whether the job reads an archive that should have the originals of `binding`.
@@ -139,21 +157,21 @@ impl DeleteSelection {
         binding: &BindingKey,
         message @ (stored, _): (&StoredMessage, Option<EntryFacts<'_>>),
     ) -> bool {
-        let topology = shared.runtime.topology.current();
-        let route = topology.routes.iter().find(|it| it.name == binding.route);
-        let splits = route.is_some_and(|route| {
-            let mut steps = route.bindings.iter().flat_map(|it| route.steps_of(it));
-            steps.any(|it| it.step.splits())
-        });
-        if !splits || self.filter.content.is_empty() || is_made_by_bridge(shared, stored) {
+        if self.filter.content.is_empty() || is_made_by_bridge(shared, stored) {
             return false;
         }
-        let is_part = stored.stage.is_ready() && stored.original_id().is_some();
-        let known = self
-            .match_behind(stored)
-            .and_then(|id| self.parts.matches(id, stored));
-        !is_part
-            || known.is_none() && !shared.matches(&self.without_failures, binding, message, None)
+        let (original, is_split) = (
+            self.match_behind(stored),
+            splits(&steps_of(shared, binding)),
+        );
+        if is_as_received(stored) || !is_split {
+            return is_split
+                || original.is_some_and(|id| self.parts.with_other_parts.contains(&id));
+        }
+        match original.and_then(|id| self.parts.get(id, stored)) {
+            Some(known) => known == PartMatch::Some,
+            None => !shared.matches(&self.without_failures, binding, message, None),
+        }
     }
 
     /// Whether the filter itself selects archived messages. The archive knows no bindings and no
@@ -230,7 +248,7 @@ impl DeleteSelection {
         }
         let stored = message.0;
         if (self.match_behind(stored))
-            .is_some_and(|id| self.parts.matches(id, stored) != Some(false))
+            .is_some_and(|id| self.parts.get(id, stored) != Some(PartMatch::None))
         {
             return true;
         }
@@ -326,15 +344,19 @@ impl Originals {
     }
 }
 
-/// Whether the configuration has `binding`, and its last step is a `split`.
-fn ends_with_split(shared: &ControlShared, key: &BindingKey) -> bool {
+/// The steps of a binding; none if the configuration lacks it.
+fn steps_of(shared: &ControlShared, key: &BindingKey) -> Vec<Arc<dyn Step>> {
     let topology = shared.runtime.topology.current();
-    let route = topology.routes.iter().find(|it| it.name == key.route);
-    let last = route.and_then(|route| {
-        let binding = route.bindings.iter().find(|it| it.name == key.binding)?;
-        route.steps_of(binding).last()
+    let routes = topology.routes.iter().filter(|it| it.name == key.route);
+    let steps = routes.flat_map(|route| {
+        let bindings = route.bindings.iter().filter(|it| it.name == key.binding);
+        bindings.flat_map(|binding| route.steps_of(binding))
     });
-    last.is_some_and(|it| it.step.splits())
+    steps.map(|it| it.step.clone()).collect()
+}
+
+fn splits(steps: &[Arc<dyn Step>]) -> bool {
+    steps.iter().any(|step| step.splits())
 }
 
 fn is_made_by_bridge(shared: &ControlShared, stored: &StoredMessage) -> bool {

@@ -17,7 +17,7 @@ use crate::find::StepSubject;
 
 /// The columns of a whole message. The first three are also in front of chosen columns.
 const COLUMNS: [&str; 9] = [
-    "id",
+    "message_id",
     "received",
     "topic",
     "entry",
@@ -27,7 +27,7 @@ const COLUMNS: [&str; 9] = [
     "payload",
     "payload_base64",
 ];
-const ALWAYS: usize = 3;
+const FIXED_COLUMNS: usize = 3;
 
 /// The format of an export. Both are UTF-8, and have one line for each row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -106,8 +106,8 @@ impl<'a> ExportedMessage<'a> {
         }
     }
 
-    /// The cells of [`ALWAYS`].
-    fn first_cells(&self) -> [Cell<'a>; ALWAYS] {
+    /// The cells of [`FIXED_COLUMNS`].
+    fn first_cells(&self) -> [Cell<'a>; FIXED_COLUMNS] {
         let (id, received) = (self.id.to_string(), self.subject.received.time.to_string());
         [
             id.into(),
@@ -118,7 +118,7 @@ impl<'a> ExportedMessage<'a> {
     }
 
     /// The other cells of [`COLUMNS`]; `None` for one without a value.
-    fn other_cells(&self, payload: &'a [u8]) -> [Option<Cell<'a>>; COLUMNS.len() - ALWAYS] {
+    fn other_cells(&self, payload: &'a [u8]) -> [Option<Cell<'a>>; COLUMNS.len() - FIXED_COLUMNS] {
         let message = self.subject.message;
         let (headers, text) = (&message.properties.user_properties, str::from_utf8(payload));
         let json = |text: String| Cell::Json(text.into());
@@ -157,7 +157,7 @@ impl RowWriter {
         let Some(columns) = &self.columns else {
             let others = names
                 .into_iter()
-                .skip(ALWAYS)
+                .skip(FIXED_COLUMNS)
                 .zip(message.other_cells(payload));
             let others = others.filter_map(|(name, cell)| Some((name, cell?)));
             self.add_header(COLUMNS);
@@ -181,9 +181,17 @@ impl RowWriter {
         self.add_rows(&rows.collect::<Vec<_>>())
     }
 
+    /// Whether an expression chooses the columns.
+    pub(super) const fn has_columns(&self) -> bool {
+        self.columns.is_some()
+    }
+
     /// An export of CSV without rows still gets a header.
     pub(super) fn finish(&mut self) {
-        let count = self.columns.as_ref().map_or(COLUMNS.len(), |_| ALWAYS);
+        let count = self
+            .columns
+            .as_ref()
+            .map_or(COLUMNS.len(), |_| FIXED_COLUMNS);
         self.add_header(COLUMNS.into_iter().take(count));
     }
 

@@ -37,7 +37,7 @@ impl RedriveReport {
     }
 
     /// Whether a call waits for the results.
-    pub(super) fn has_call(&self) -> bool {
+    pub(super) fn is_awaited(&self) -> bool {
         matches!(*self.0.lock(), Recipient::Call { .. })
     }
 
@@ -53,7 +53,7 @@ impl RedriveReport {
     pub(crate) fn hand_over(
         &self,
         shared: &ControlShared,
-        id: JobId,
+        (id, is_dry_run): (JobId, bool),
         observer: Arc<dyn JobObserver>,
     ) -> Option<JobStatus> {
         let mut recipient = self.0.lock();
@@ -65,7 +65,9 @@ impl RedriveReport {
         else {
             return None;
         };
-        observer.on_results(id, results);
+        if !is_dry_run {
+            observer.on_results(id, results);
+        }
         *recipient = Recipient::Job(observer);
         shared.list_job(id)
     }

@@ -7,7 +7,7 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
-use bridge_control::{ControlError, DeadLetterExport};
+use bridge_control::{ControlError, DeadLetterExport, DeadLetterFilter};
 use bridge_core::escape::escape_json;
 use bytes::Bytes;
 use futures_util::stream;
@@ -32,12 +32,13 @@ struct ExportStream {
     export: Option<DeadLetterExport>,
     written: u64,
     unreadable: u64,
+    filter: DeadLetterFilter,
 }
 
 /// Export the dead letters that match a filter, with their payloads, the oldest first. Each one is
 /// a line of JSON.
 ///
-/// If the answer ends without its last HTTP chunk, the export was cut off.
+/// If the answer ends without its last HTTP chunk, the export was cut off, or `where` has failed on a dead letter.
 #[utoipa::path(
     get, path = "/api/v1/dead-letters/export", tag = "dead letters", operation_id = "export",
     params(MessageQuery),
@@ -55,7 +56,7 @@ pub(crate) async fn export(
 ) -> Result<Response, Problem> {
     let input = MessageQuery::take(&mut query)?;
     query.end()?;
-    input.search(&app).await?;
+    input.require_known_binding(&app).await?;
     let filter = input.dead_letters(app.clock.wall(), &app.control)?;
     let act = app.audit(&who, "export", FilterDisplay(&filter));
     let act = act.begin().await?;
@@ -64,6 +65,7 @@ pub(crate) async fn export(
         export: None,
         written: 0,
         unreadable: 0,
+        filter: filter.clone(),
         app,
     };
     match left.app.control.export(filter).await {
@@ -77,6 +79,15 @@ pub(crate) async fn export(
         let mut left = left?;
         match left.line().await {
             Ok(Some(line)) => Some((Ok(line), Some(left))),
+            Ok(None) if left.filter.take_expression_failures().is_some() => {
+                left.log_end("cut off, because `where` has failed on some dead letters");
+                // This lets the server write the lines before the error closes the connection.
+                tokio::task::yield_now().await;
+                Some((
+                    Err(ControlError::Failed("`where` has failed".to_owned())),
+                    None,
+                ))
+            }
             Ok(None) => {
                 left.log_end("complete");
                 None

@@ -97,7 +97,7 @@ async fn redrive_and_answer(
         .control
         .redrive_or_start_job(redrive, audit.clone())
         .await;
-    let (mut results, expression_failures) = match answer.inspect_err(|it| audit.tell(it))? {
+    let (mut results, expression_failures) = match answer.inspect_err(|it| audit.record_end(it))? {
         RedriveAnswer::Job(job) => return Ok(accepted(*job)),
         RedriveAnswer::Ended {
             results,
@@ -108,11 +108,11 @@ async fn redrive_and_answer(
     let moved = results.iter().filter(|it| it.outcome.is_success()).count();
     if !dry_run {
         audit
-            .act()
+            .guard()
             .record_outcomes(results.iter().map(audit_outcome));
     }
     let word = if dry_run { "would move" } else { "moved" };
-    audit.tell(format_args!("{moved} of {} {word}", results.len()));
+    audit.record_end(format_args!("{moved} of {} {word}", results.len()));
     let succeeded = results.iter().all(is_success) && expression_failures == 0;
     let answer = RedriveResponse {
         requested: results.len(),

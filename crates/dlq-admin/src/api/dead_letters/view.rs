@@ -108,6 +108,7 @@ impl DeadLetterPage {
             next: page.next.map(|cursor| cursor.to_string()),
             total: page.total.count(),
             total_is_exact: page.total.is_exact(),
+            expression_failures: None,
             unreadable: page.unreadable.iter().map(ToString::to_string).collect(),
         }
     }

@@ -19,7 +19,7 @@ use crate::problem::{Problem, ProblemDetails};
 use crate::request::{InvalidValue, Query, boolean};
 use crate::types::{JobView, MessageQuery};
 
-/// Export messages with their payloads, the oldest first. A row is a message as it was received, after the `decode` of
+/// Export messages with their payloads. A row is a message as it was received, the oldest first, after the `decode` of
 /// its route. With the state `queued`, `deferred` or `dead_letter`, it is a stored message, after the steps.
 ///
 /// The export is a job, which shows its progress and can be cancelled. If rows are missing, the last line says why, and
@@ -31,7 +31,7 @@ use crate::types::{JobView, MessageQuery};
         ("format" = Option<String>, Query, pattern = "^(csv|jsonl)$",
          description = "`csv`, or `jsonl` for one object of JSON on each line, which is the default"),
         ("columns" = Option<String>, Query, example = "{temp: .temperature, unit}",
-         description = "A jq expression that makes an object of the payload. Its fields are the columns behind `id`, \
+         description = "A jq expression that makes an object of the payload. Its fields are the columns behind `message_id`, \
                         `received` and `topic`. Each output is a row"),
         ("allow_incomplete" = Option<bool>, Query,
          description = "End the answer normally although the job is `incomplete`. Read the job to learn what is missing"),
@@ -65,7 +65,7 @@ pub(crate) async fn export(
     let is_dry_run = query.take("dry_run", boolean)? == Some(true);
     query.end()?;
     let export = Export {
-        filter: asked.search(&app).await?,
+        filter: asked.validate_with_names(&app).await?,
         about: asked.describe("messages"),
         format: format.unwrap_or(ExportFormat::JsonLines),
         columns,
@@ -76,7 +76,7 @@ pub(crate) async fn export(
     let (format, audit) = (export.format, app.audit(&who, "export", &export.about));
     let audit = JobAudit::begin(audit).await?;
     let export = app.control.export_messages(export, audit.clone());
-    let export = export.inspect_err(|error| audit.tell(error))?;
+    let export = export.inspect_err(|error| audit.record_end(error))?;
     let (media, extension) = match format {
         ExportFormat::Csv => ("text/csv; charset=utf-8", "csv"),
         ExportFormat::JsonLines => ("application/x-ndjson", "jsonl"),
@@ -92,22 +92,25 @@ pub(crate) async fn export(
     ];
     // A token that is withdrawn ends its export too.
     let is_allowed = move || app.auth.still_accepts(&who);
-    let pieces = stream::unfold(Some(export), move |export| {
+    let chunks = stream::unfold(Some(export), move |export| {
         let is_allowed = is_allowed();
         async move {
             let mut export = export?;
-            if is_allowed && let Some(rows) = export.next().await {
+            let why = if !is_allowed {
+                "the token is no longer valid".to_owned()
+            } else if let Some(rows) = export.next().await {
                 return Some((vec![Ok(rows)], Some(export)));
-            }
-            let why = why_incomplete(export, allows_incomplete).await?;
+            } else {
+                why_incomplete(export, allows_incomplete).await?
+            };
             Some((
                 vec![Ok(format.error_line(&why)), Err(io::Error::other(why))],
                 None,
             ))
         }
     });
-    let pieces = pieces.flat_map(stream::iter).then(after_flush);
-    Ok((headers, Body::from_stream(pieces)).into_response())
+    let chunks = chunks.flat_map(stream::iter).then(after_flush);
+    Ok((headers, Body::from_stream(chunks)).into_response())
 }
 
 /// Waits for the end of the job; `None` if the answer may end normally.
@@ -124,9 +127,9 @@ async fn why_incomplete(export: MessageExport, allows_incomplete: bool) -> Optio
 }
 
 /// An error closes the connection at once. So the server first gets a turn to write the lines before it.
-async fn after_flush(piece: io::Result<Bytes>) -> io::Result<Bytes> {
-    if piece.is_err() {
+async fn after_flush(chunk: io::Result<Bytes>) -> io::Result<Bytes> {
+    if chunk.is_err() {
         tokio::task::yield_now().await;
     }
-    piece
+    chunk
 }

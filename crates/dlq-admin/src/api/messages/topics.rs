@@ -46,7 +46,7 @@ pub(crate) async fn list(
         let why = "a search in payloads cannot be grouped by topic; select by topic, binding, state or time";
         return Err(invalid(field, why));
     }
-    let filter = asked.search(&app).await?;
+    let filter = asked.validate_with_names(&app).await?;
     let found = app.control.count_topics(&filter, limit).await?;
     let views = found.topics.into_iter().map(|it| TopicView {
         topic: it.topic,

@@ -42,11 +42,18 @@ fn address(host: &str, port: u16) -> Address {
 fn brokers_are_one_or_a_list() {
     let one = session("url: mqtt://h");
     assert_eq!(one.brokers, Brokers::one(Endpoint::tcp(address("h", 1883))));
-    let list = session("url: [mqtt://h, mqtt+unix:///run/m, ws://h/m]\nfail_back: 90s");
+    let list = session(
+        "url: [mqtt://h, mqtt+unix:///run/m, ws://h/m, ws://i/secret-path]\nfail_back: 90s",
+    );
     let brokers: Vec<String> = list.brokers.iter().map(ToString::to_string).collect();
     assert_eq!(
         brokers,
-        ["mqtt://h:1883", "mqtt+unix:///run/m", "ws://h:80/m"]
+        [
+            "mqtt://h:1883",
+            "mqtt+unix:///run/m",
+            "ws://h:80/m",
+            "ws://i:80/…"
+        ]
     );
     assert_eq!(list.brokers.fail_back, Some(Duration::from_secs(90)));
 }

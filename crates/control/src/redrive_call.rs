@@ -14,50 +14,12 @@ use crate::job::{RedriveReport, RedriveWorker};
 use crate::moves::DeadLetterAction;
 use crate::scan::{DeadLetterScan, ReadOrder};
 use crate::{
-    Control, ControlError, ControlShared, DeadLetterFilter, EntryId, EntryOutcome, EntryResult,
-    JobObserver, JobState, JobStatus, RedriveVerdict,
+    Control, ControlError, ControlShared, EntryId, EntryOutcome, EntryResult, JobObserver,
+    JobState, JobStatus, MAX_PER_CALL, Redrive, RedriveOptions, RedriveVerdict, Selection,
 };
 
-/// For how many entries one call returns results. A job takes any number.
-pub const MAX_PER_CALL: usize = 10_000;
 /// How long a call waits until its entries have moved. Then it returns the job.
 const CALL_TIME: Duration = Duration::from_secs(20);
-
-/// Which dead letters a call selects.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Selection {
-    /// These entries, at most [`MAX_PER_CALL`].
-    Ids(Vec<EntryId>),
-    /// The oldest `limit` entries that match the filter, at most [`MAX_PER_CALL`].
-    Matching {
-        /// The filter.
-        filter: DeadLetterFilter,
-        /// The highest number of entries.
-        limit: usize,
-    },
-    /// All entries that match the filter.
-    All(DeadLetterFilter),
-}
-
-/// How to redrive.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct RedriveOptions {
-    /// Only report what would happen.
-    pub dry_run: bool,
-    /// How long to wait for the verdict of each entry. `None` does not wait.
-    pub wait: Option<Duration>,
-}
-
-/// A redrive that may become a job.
-#[derive(Debug, Clone)]
-pub struct Redrive {
-    /// The dead letters.
-    pub selection: Selection,
-    /// The selection in words.
-    pub about: String,
-    /// A job does not wait for verdicts: it counts them.
-    pub options: RedriveOptions,
-}
 
 /// What [`Control::redrive_or_start_job`] returns.
 #[derive(Debug, Clone)]
@@ -71,32 +33,6 @@ pub enum RedriveAnswer {
     },
     /// The redrive continues as this job.
     Job(Box<JobStatus>),
-}
-
-impl Selection {
-    /// The filter, unless the entries are named.
-    pub const fn filter(&self) -> Option<&DeadLetterFilter> {
-        match self {
-            Self::Ids(_) => None,
-            Self::Matching { filter, .. } | Self::All(filter) => Some(filter),
-        }
-    }
-
-    /// How many ids a call has to keep in memory.
-    fn most_ids(&self) -> usize {
-        match self {
-            Self::Ids(ids) => ids.len(),
-            Self::Matching { limit, .. } => *limit,
-            Self::All(_) => MAX_PER_CALL,
-        }
-    }
-
-    /// On how many dead letters the expression has failed since the last call.
-    pub(crate) fn take_expression_failures(&self) -> u64 {
-        let search = self.filter().and_then(|filter| filter.search.as_ref());
-        let failures = search.and_then(|search| search.filter.content.take_failures());
-        failures.map_or(0, |(count, _)| count)
-    }
 }
 
 impl Control {
@@ -163,11 +99,12 @@ impl Control {
     }
 
     /// Deletes these dead letters from the store, and nothing else. Their bytes stay in its files, and their originals in
-    /// the archive. Unlike [`Self::delete_messages`], this needs no thread, so it also works in simulated time.
+    /// the archive. This is for the simulator, which cannot run the thread of [`Self::delete_messages`].
     ///
     /// # Errors
     ///
     /// [`ControlError::Stopping`], [`ControlError::TooMany`] or [`ControlError::Busy`], as for [`Self::redrive`].
+    #[doc(hidden)]
     pub async fn delete_dead_letters(
         &self,
         ids: Vec<EntryId>,
@@ -229,7 +166,9 @@ impl ControlShared {
         self.fail_expression(job.id, expression_failures);
         let ended = match until(deadline, &mut end).await {
             Some(ended) => ended,
-            None => match observer.and_then(|it| report.hand_over(self, job.id, it)) {
+            None => match observer
+                .and_then(|it| report.hand_over(self, (job.id, redrive.options.dry_run), it))
+            {
                 Some(job) => return Ok(RedriveAnswer::Job(Box::new(job))),
                 None => end.await,
             },
@@ -238,6 +177,7 @@ impl ControlShared {
         let rest = match ended.map(|job| job.state) {
             Ok(JobState::Failed(ControlError::Store(failure))) => failure.into(),
             Ok(JobState::Cancelled) => EntryOutcome::Stopping,
+            Ok(JobState::Failed(failure)) => return Err(failure),
             _ => EntryOutcome::Unanswered,
         };
         if let Selection::Ids(asked) = redrive.selection {
@@ -292,7 +232,8 @@ impl ControlShared {
         }
     }
 
-    /// The selected entries, the oldest first, without duplicates. It ends with the first one that is too many for a call.
+    /// The selected entries, the oldest first, without duplicates. Of [`Selection::All`], this returns at most one more
+    /// than [`MAX_PER_CALL`], so the caller sees that there are too many.
     pub(crate) async fn select(
         self: &Arc<Self>,
         selection: &Selection,

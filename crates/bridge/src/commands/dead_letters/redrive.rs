@@ -16,6 +16,8 @@ use crate::commands::{confirm, jobs};
 use crate::exit::UsageError;
 use crate::output::{self, Column, Text, format};
 
+/// For more dead letters, the command asks for a job at once, so that it can show the progress.
+const MANY: u64 = 1_000;
 /// Of dead letters that are named by their ids, so many are looked at for an advice.
 const MAX_ADVISED: usize = 5;
 /// Up to this many results, each one has a line. If there are more, only failures have a line.
@@ -81,20 +83,21 @@ pub(super) fn redrive(args: &RedriveArgs) -> anyhow::Result<ExitCode> {
         if !common.json {
             output::eprint(common.advice(client, request.filter.as_ref()).await)?;
         }
-        if !dry_run && !common.yes {
-            if let Some(filter) = request.filter.as_mut().filter(|_| !common.offline) {
-                // What is given up while the operator reads the question is not counted, so it stays.
-                time::end_at(&mut filter.until, client.call(api::bridge()).await?.now);
-            }
-            let total = common.count(client, request.filter.as_ref()).await?;
-            let (letters, target) = (describe(total), client.target());
-            if !confirm::ask(&format!("Redrive {letters} of {target}"))? {
-                return confirm::nothing_done();
-            }
+        if let Some(filter) =
+            (request.filter.as_mut()).filter(|_| !dry_run && !common.yes && !common.offline)
+        {
+            // What is given up while the operator reads the question is not counted, so it stays.
+            time::end_at(&mut filter.until, client.call(api::bridge()).await?.now);
         }
+        let total = common.count(client, request.filter.as_ref()).await?;
+        let (letters, target) = (describe(total), client.target());
+        if !dry_run && !common.yes && !confirm::ask(&format!("Redrive {letters} of {target}"))? {
+            return confirm::nothing_done();
+        }
+        request.job |= args.wait.is_none() && (!total.total_is_exact || total.total > MANY);
         let response = client.response(api::redrive(&request, args.wait)).await?;
         if let RedriveOrJob::Job(job) = client.decode(&response.body)? {
-            return jobs::attend(client, *job, common.detach, common.json).await;
+            return jobs::follow_or_detach(client, *job, common.detach, common.json).await;
         }
         let verb = if dry_run { "would move" } else { "moved" };
         client.print_response(&response, common.json, |it| render_redrive(it, verb))
