@@ -9,6 +9,7 @@ pub(crate) mod explain;
 pub(crate) mod jobs;
 pub(crate) mod login;
 pub(crate) mod messages;
+pub(crate) mod openapi;
 pub(crate) mod queues;
 pub(crate) mod replicas;
 pub(crate) mod resend;
@@ -85,7 +86,7 @@ pub(crate) fn calls() -> CallTable {
         .route(
             "/api/v1/openapi.json",
             (Viewer, Bridge),
-            get(crate::openapi::describe),
+            get(openapi::describe),
         )
         // The results of an expression can show the value of a variable.
         .route(

@@ -35,6 +35,7 @@ mod storage;
 mod summary;
 mod text;
 mod timeline;
+mod timeline_reader;
 mod verify;
 mod writer;
 #[doc(hidden)]
@@ -432,7 +433,7 @@ impl Trail {
             return Ok(FoundIncidents::default());
         };
         let gaps = self.gaps(None, None)?.gaps;
-        timeline::incidents(storage, gaps, clock, (is_wanted, most))
+        timeline_reader::incidents(storage, gaps, clock, (is_wanted, most))
     }
 
     /// Calls `each` with the counts of every minute from `since` on, and with their replica in a shared trail. A minute
@@ -448,7 +449,9 @@ impl Trail {
         each: &mut dyn FnMut(Timestamp, Option<String>, MessageCounts),
     ) -> io::Result<()> {
         let storage = self.storage.as_deref();
-        storage.map_or(Ok(()), |it| timeline::visit_minutes(it, since, clock, each))
+        storage.map_or(Ok(()), |it| {
+            timeline_reader::visit_minutes(it, since, clock, each)
+        })
     }
 
     /// Signs a checkpoint for everything that was recorded so far.

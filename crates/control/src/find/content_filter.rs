@@ -1,5 +1,6 @@
 //! Selects messages by what they say: as they were received, decoded, or in one of their parts.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use bridge_core::{
@@ -37,7 +38,7 @@ struct UndecidedMessages {
 pub(crate) struct DoubtfulMessages {
     /// They lack the text in their bytes, and are not text even after `decode`.
     pub(crate) not_text: u64,
-    /// The condition is true for an item of a list, but no step makes a part of that item.
+    /// The condition is true for an object inside them, but no step makes a part of that object.
     pub(crate) with_matching_item: u64,
 }
 
@@ -48,6 +49,8 @@ pub(crate) struct SplitOriginal {
     pub(crate) is_separable: bool,
     /// The digest of each part as the store has it, and whether the part matches.
     pub(crate) parts: Vec<(PayloadDigest, bool)>,
+    /// Whether a list in the original has more objects than there are parts, so that the split has left some out.
+    pub(crate) omits_items: bool,
 }
 
 impl Control {
@@ -118,13 +121,14 @@ impl ContentFilter {
 
     /// The payloads of a selected message for an export, as the bindings read it for which `reads_it` is true. These are the parts of a split
     /// if `wants_parts`, or if the filter matches only some parts. Otherwise it is the decoded message.
+    /// The error says why a split has not made all parts, unless [`Self::take_failures`] has that.
     pub(crate) fn payloads(
         &self,
         subject: StepSubject<'_>,
         reads_it: &dyn Fn(&RouteSpec, &BindingKey) -> bool,
         wants_parts: bool,
-    ) -> Vec<Bytes> {
-        let (mut whole, mut parts) = (None, Vec::new());
+    ) -> (Vec<Bytes>, Option<StepError>) {
+        let (mut whole, mut parts, mut error) = (None, Vec::new(), None);
         for (_, (steps, _)) in self.bindings(reads_it).filter(|(_, it)| !it.0.is_empty()) {
             let found = self.read(subject, &steps);
             let has_some =
@@ -134,20 +138,17 @@ impl ContentFilter {
                     .parts
                     .iter()
                     .filter(|(_, it)| *it || !has_some && found.whole_matches);
-                let own: Vec<_> = own.map(|(part, _)| part.bytes().clone()).collect();
-                // Most often, the bindings of a route have the same parts.
-                if !parts.contains(&own) {
-                    parts.push(own);
-                }
+                add_new_parts(&mut parts, own.map(|(part, _)| part.bytes().clone()));
+            }
+            if wants_parts && (self.condition.is_none() || found.whole_matches) {
+                error = error.or(found.split_error);
             }
             whole.get_or_insert(found.whole);
         }
-        match parts.concat() {
-            parts if parts.is_empty() => {
-                vec![whole.unwrap_or_else(|| subject.message.payload.clone())]
-            }
-            parts => parts,
+        if parts.is_empty() && error.is_none() {
+            parts.push(whole.unwrap_or_else(|| subject.message.payload.clone()));
         }
+        (parts, error)
     }
 
     /// The wanted bindings of the routes that decode or split, each with its [divided](divide_steps) steps.
@@ -172,9 +173,11 @@ impl ContentFilter {
             let found = self.read(subject, &steps);
             let is_separable = found.has_matching_part() && !self.is_about_whole(&found);
             let digest = |part| PayloadDigest::of(&subject.as_stored(&behind, part));
+            let omits_items = is_separable && longest_list(&found.whole) > found.parts.len();
             let parts = found.parts.into_iter();
             SplitOriginal {
                 is_separable,
+                omits_items,
                 parts: parts
                     .map(|(part, matches)| (digest(part), matches))
                     .collect(),
@@ -236,7 +239,7 @@ impl ContentFilter {
         let of_parts = found
             .iter()
             .filter(|it| !it.whole_matches)
-            .find_map(|it| it.part_error.as_ref());
+            .find_map(|it| it.split_error.as_ref().or(it.part_error.as_ref()));
         let of_whole: Option<Vec<_>> = found.iter().map(|it| it.whole_error.as_ref()).collect();
         let of_whole = of_whole.and_then(|mut all| all.pop()).filter(|_| !matches);
         if let Some(error) = of_parts.filter(|_| self.condition.is_some()).or(of_whole) {
@@ -255,28 +258,17 @@ impl ContentFilter {
         matches
     }
 
-    /// Whether the condition is true for an object in a list of `payload`. A condition that is true for `{}` says
+    /// Whether the condition is true for an object inside `payload`. A condition that is true for `{}` says
     /// nothing about such an object.
     fn matches_item_of(&self, subject: StepSubject<'_>, payload: &[u8]) -> bool {
         let is_true =
             |item: &Value| self.test(subject, &Payload::new(item.to_string())) == Ok(true);
-        if self.condition.is_none() || !payload.contains(&b'[') {
+        if self.condition.is_none() || !payload.iter().skip(1).any(|byte| *byte == b'{') {
             return false;
         }
         let document: Value = serde_json::from_slice(payload).unwrap_or_default();
-        let mut left = vec![&document];
-        while let Some(value) = left.pop() {
-            let items = value.as_array().map_or(&[][..], Vec::as_slice);
-            if items.iter().any(|item| item.is_object() && is_true(item)) {
-                return !is_true(&json!({}));
-            }
-            left.extend(
-                items
-                    .iter()
-                    .chain(value.as_object().into_iter().flat_map(|it| it.values())),
-            );
-        }
-        false
+        let mut objects = inner_values(&document).filter(|it| it.is_object());
+        objects.any(is_true) && !is_true(&json!({}))
     }
 
     fn read(&self, subject: StepSubject<'_>, steps: &[&StepSpec]) -> MessageParts {
@@ -289,6 +281,42 @@ impl ContentFilter {
             _ if !self.text.as_ref().is_none_or(has_text) => Ok(false),
             Some(step) => Ok(matches!(subject.apply(&**step, payload)?, StepOutput::Pass)),
             None => Ok(true),
+        }
+    }
+}
+
+/// All values inside a document, at any depth.
+fn inner_values(document: &Value) -> impl Iterator<Item = &Value> {
+    let mut left = vec![document];
+    let all = std::iter::from_fn(move || {
+        let value = left.pop()?;
+        left.extend(value.as_array().into_iter().flatten());
+        left.extend(value.as_object().into_iter().flat_map(|it| it.values()));
+        Some(value)
+    });
+    all.skip(1)
+}
+
+/// The most objects that one list in a payload of JSON has.
+fn longest_list(payload: &[u8]) -> usize {
+    let document: Value = serde_json::from_slice(payload).unwrap_or_default();
+    let lists = inner_values(&document)
+        .chain([&document])
+        .filter_map(Value::as_array);
+    let objects = lists.map(|list| list.iter().filter(|it| it.is_object()).count());
+    objects.max().unwrap_or_default()
+}
+
+/// Adds the parts of one binding that the `known` ones of other bindings lack. A list may well have a part twice.
+fn add_new_parts(known: &mut Vec<Bytes>, parts: impl Iterator<Item = Bytes>) {
+    let mut unused = HashMap::<Bytes, usize>::new();
+    for part in &*known {
+        *unused.entry(part.clone()).or_default() += 1;
+    }
+    for part in parts {
+        match unused.get_mut(&part) {
+            Some(count @ 1..) => *count -= 1,
+            _ => known.push(part),
         }
     }
 }

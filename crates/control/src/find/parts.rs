@@ -39,7 +39,9 @@ pub(crate) struct MessageParts {
     pub(crate) parts: Vec<(Payload, bool)>,
     /// The error of the test on the whole, unless the test works on the parts of a split.
     pub(crate) whole_error: Option<StepError>,
-    /// Why some parts were not tested: a split has failed, or the test works only on some of its parts.
+    /// Why a split has not made all its parts.
+    pub(crate) split_error: Option<StepError>,
+    /// The error of the test on a part, unless the test is meant for the whole.
     pub(crate) part_error: Option<StepError>,
 }
 
@@ -140,11 +142,12 @@ impl StepSubject<'_> {
             whole_matches: result == Ok(true),
             parts: Vec::new(),
             whole_error: result.err(),
+            split_error: None,
             part_error: None,
         };
         let mut parts = Vec::from_iter(first_split.map(|_| whole));
         for spec in from_split {
-            parts = self.advance_all(spec, &parts, &work, &mut found.part_error);
+            parts = self.advance_all(spec, &parts, &work, &mut found.split_error);
             if decodes_or_splits(&*spec.step) {
                 found.test_parts(&mut parts, test);
             }
@@ -221,16 +224,17 @@ impl MessageParts {
         self.whole_matches || self.has_matching_part()
     }
 
-    /// A test that fails on all parts is meant for the whole.
+    /// A test that fails on all parts is meant for the whole, unless it fails only because of what is in an object.
     fn test_parts(&mut self, parts: &mut [Candidate], test: PayloadTest<'_>) {
         let (mut works, mut error) = (false, None);
-        for part in parts {
+        for part in &mut *parts {
             match test(&part.payload) {
                 Ok(matches) => (works, part.matches) = (true, part.matches || matches),
                 Err(why) => error = error.or(Some(why)),
             }
         }
-        if works {
+        let is_object = |part: &Candidate| part.payload.bytes().starts_with(b"{");
+        if works || parts.iter().any(is_object) && test(&Payload::new("{}")).is_ok() {
             self.whole_error = None;
             self.part_error = self.part_error.take().or(error);
         }

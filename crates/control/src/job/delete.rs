@@ -281,7 +281,7 @@ impl DeleteWorker {
         let why = "some payloads are not text, and no `decode` of their route can read them, so they may contain the \
                    text in another form. They stay. Select them by their topic, or exclude them with a topic filter";
         self.fail("not_text", doubtful.not_text, why);
-        let why = "the expression is true for an item of a list in some messages, but no step makes a part of that item. \
+        let why = "the expression is true for an object inside some messages, but no step makes a part of that object. \
                    They stay. To delete them as a whole, write `any(.. | objects; EXPRESSION)`";
         self.fail("matches_item", doubtful.with_matching_item, why);
         let failures = self.selection.filter.content.take_failures();
@@ -414,12 +414,15 @@ impl DeleteWorker {
     /// Counts the originals that only their entries lead to, and those of them that also have other parts.
     fn count_originals(&self) -> Result<(u64, u64), ControlError> {
         let (filter, mut lists) = (&self.selection.filter, 0);
+        // The filter does not select the original, so these select only some of its parts.
+        let selects_parts = filter.names_entries()
+            || filter.state.is_some()
+            || filter.which.key.is_some()
+            || filter.which.digest.is_some();
         let count = self.pass_originals(true, &mut |original| {
             let splits = self.selection.split(original);
             let has_several = splits.iter().any(|it| it.parts.len() > 1);
-            lists += u64::from(
-                parts::have_other_parts(&splits) || has_several && filter.names_entries(),
-            );
+            lists += u64::from(parts::have_other_parts(&splits) || has_several && selects_parts);
         })?;
         Ok((count, lists))
     }

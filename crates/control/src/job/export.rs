@@ -12,6 +12,7 @@
 mod originals;
 mod rows;
 
+use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -234,27 +235,40 @@ impl ExportWorker {
         reads_it: &dyn Fn(&RouteSpec, &BindingKey) -> bool,
     ) -> Result<(), ControlError> {
         self.matched += 1;
-        let payloads =
+        let (payloads, split_error) =
             (self.filter.content).payloads(message.subject, reads_it, self.rows.has_columns());
+        if let Some(error) = split_error {
+            self.report_missing_rows("split_failed", message, &error);
+        }
         for payload in &payloads {
             match self.rows.add(message, payload) {
                 Ok(rows) => self.written_rows += rows,
-                Err(error) => self.shared.change_job(self.id, |job| {
-                    let count = job.failed.entry("columns_failed").or_default();
-                    *count += 1;
-                    if *count == 1 {
-                        let id = message.id;
-                        job.notes.push(format!(
-                            "columns_failed: some messages have no row, first {id}: “{error}”"
-                        ));
-                    }
-                }),
+                Err(error) => self.report_missing_rows("columns_failed", message, &error),
             }
             if self.rows.len() >= CHUNK_BYTES {
                 self.send()?;
             }
         }
         Ok(())
+    }
+
+    /// Counts a message that lacks rows. The first one with this `outcome` gets a note.
+    fn report_missing_rows(
+        &self,
+        outcome: &'static str,
+        message: &ExportedMessage<'_>,
+        error: &dyn Display,
+    ) {
+        self.shared.change_job(self.id, |job| {
+            let count = job.failed.entry(outcome).or_default();
+            *count += 1;
+            if *count == 1 {
+                let id = message.id;
+                job.notes.push(format!(
+                    "{outcome}: some messages have no row, first {id}: “{error}”"
+                ));
+            }
+        });
     }
 
     /// Gives the rows to the client, and waits if it is behind.

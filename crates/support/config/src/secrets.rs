@@ -96,21 +96,25 @@ fn mask_key(
 fn contains_a_secret(text: &str) -> bool {
     let lower = text.to_ascii_lowercase();
     // The path of a webhook is often its password.
-    let has_long_path =
-        (lower.starts_with("http") || lower.starts_with("ws") || lower.contains(":http"))
-            && text
-                .splitn(4, '/')
-                .nth(3)
-                .is_some_and(|path| path.len() >= 8);
-    // An expression has a space or a bar between the two: `{a: (.b|@base64)}`.
-    let mut words =
-        text.split(|it: char| !text.contains("://") && (it.is_whitespace() || it == '|'));
+    let has_long_path = ["http://", "https://", "ws://", "wss://"]
+        .iter()
+        .any(|scheme| {
+            let path = lower
+                .split_once(scheme)
+                .and_then(|(_, rest)| rest.split_once('/'));
+            path.is_some_and(|(_, path)| path.len() >= 8)
+        });
+    // `{a: (.b|@base64)}` is an expression, and no login.
+    let without_formats = text.replace("|@", if text.contains("://") { "@" } else { " " });
+    let mut words = without_formats.split(|it: char| !text.contains("://") && it.is_whitespace());
     let has_login =
         words.any(|word| word.contains(':') && word.contains('@')) || lower.contains("password=");
-    let has_pair = text.split_whitespace().any(|word| {
-        let name = word.split_once([':', '=']).map(|(name, _)| name);
-        name.is_some_and(|name| !name.contains("${") && names_a_secret(name))
-    });
+    let has_pair = text
+        .split(|it: char| it.is_whitespace() || it == ',')
+        .any(|word| {
+            let name = word.split_once([':', '=']).map(|(name, _)| name);
+            name.is_some_and(|name| !name.contains("${") && names_a_secret(name))
+        });
     has_login || has_pair || text.contains("://") && (text.contains('?') || has_long_path)
 }
 
@@ -160,4 +164,28 @@ fn names_a_secret(key: &str) -> bool {
         || strsim::osa_distance(&key, "headers") <= 2
         || strsim::osa_distance(&key, "token") <= 1
         || strsim::osa_distance(&key, "secret") <= 1
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_secret_is_found_anywhere_in_an_expression() {
+        for text in [
+            r#"{"v":.v,"token":"abc"}"#,
+            r#". + {u: "https://hooks.example.com/services/T0/B0/abc"}"#,
+            r#"{v, dsn: "bob:a|9@db"}"#,
+            "mqtt://bob:a|@broker",
+        ] {
+            assert!(contains_a_secret(text), "{text}");
+        }
+        for text in [
+            "{a:(.b|@base64)}",
+            "{a: (.b | @base64)}",
+            "https://example.com/v1",
+        ] {
+            assert!(!contains_a_secret(text), "{text}");
+        }
+    }
 }

@@ -406,6 +406,7 @@ async fn a_redrive_of_six_times_its_queue_moves_all_if_the_destination_is_health
     let builder = Fixture::builder(|config| {
         config
             .binding("queue: { max_entries: 100 }")
+            .binding("dead_letters: { max_entries: 1000 }")
             .binding(SHORT_DEFERRAL)
     });
     let env = builder.with_admin().start_denying().await;

@@ -502,6 +502,12 @@ async fn i41_a_delete_is_no_success_if_it_cannot_reach_a_customer_in_a_list() {
             "(.kwh//0|tonumber)==9",
             "expression_failed",
         ),
+        // It fails on each part, and is false for the list.
+        (
+            "split: '.readings[]'",
+            "(.customer//[]|.[0])==9",
+            "expression_failed",
+        ),
     ] {
         let env = shop(steps).await;
         env.publish([RawPublish::new("orders", TWO_CUSTOMERS)])
@@ -515,6 +521,48 @@ async fn i41_a_delete_is_no_success_if_it_cannot_reach_a_customer_in_a_list() {
         env.ask("delete --where any(..|objects;.customer==42) --yes")
             .await;
         assert_eq!(places(&env, "n/a"), [false, false], "{steps}");
+    }
+}
+
+#[tokio::test]
+async fn i41_a_delete_is_no_success_if_it_cannot_reach_a_customer_in_an_object() {
+    let env = shop("split: '.readings[] | {kwh}'").await;
+    let readings = r#"{"readings":{"a":{"customer":42,"kwh":1},"b":{"customer":7,"kwh":2}}}"#;
+    env.publish([RawPublish::new("orders", readings)]).await;
+    env.drained(2).await;
+
+    let said = env.ask("delete --where .customer==42 --yes").await;
+
+    assert_says(&said.all(), &["exit 1", "matches_item"]);
+}
+
+#[tokio::test]
+async fn the_count_names_a_list_that_goes_for_one_of_its_parts() {
+    let part = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&part, "42").unwrap();
+    for (split, selection) in [
+        (
+            ".readings[] | select(.customer == 42)",
+            "--where .customer==42".to_owned(),
+        ),
+        (
+            ".readings[].customer",
+            format!("--payload-file {}", part.path().display()),
+        ),
+    ] {
+        let env = shop(&format!("split: '{split}'")).await;
+        env.run("bindings pause all/out").await;
+        env.publish([RawPublish::new("orders", TWO_CUSTOMERS)])
+            .await;
+        env.until("it waits", |it| it.queued > 0).await;
+
+        let counted = delete(&env, &format!("{selection} --dry-run")).await;
+
+        assert_eq!(
+            counted,
+            json!({ "waiting": 1, "dead_letters": 0, "archived": 1, "with_other_data": 1 }),
+            "{split}"
+        );
     }
 }
 

@@ -4,11 +4,14 @@ use std::time::Duration;
 
 use bridge_system_tests::deployment::Deployment;
 use bridge_system_tests::in_both_deployments;
-use bridge_testkit::{Mosquitto, RawProperty, RawPublish, TestConfig};
+use bridge_testkit::{Mosquitto, RawProperty, RawPublish, TestConfig, wait_for};
 use serde_json::{Value, json};
 
 use super::{ARCHIVE, cbor_of_customer};
-use crate::fixture::{Fixture, GRANTING, SHORT_DEFERRAL, assert_says, run};
+use crate::fixture::{
+    BridgeBuilder, DESTINATION, Fixture, GRANTING, SHORT_DEFERRAL, SOURCE, TIMEOUT, assert_says,
+    run,
+};
 
 /// Reads CSV as a spreadsheet does, and leaves out the id and the time of each row.
 fn cells(text: &str) -> Vec<Vec<String>> {
@@ -239,7 +242,10 @@ async fn an_export_has_the_waiting_parts_of_an_erased_list_and_names_the_erased_
     assert_eq!(said.json()["customer"], 2);
     assert_says(
         &said.all(),
-        &["exit 0", "a delete has erased their originals (1)"],
+        &[
+            "exit 0",
+            "a delete has erased the originals of some messages (2)",
+        ],
     );
 }
 
@@ -283,4 +289,102 @@ async fn an_export_finds_each_original_once_by_what_only_the_trail_knows() {
         let said = run(&words, &[], b"").await;
         assert_eq!(said.out.lines().count(), rows, "{}", said.all());
     }
+}
+
+/// The route `all` has an archive, and two bindings that split differently. `off` has none.
+async fn with_two_routes() -> Fixture {
+    let builder = BridgeBuilder::from_yaml(&format!(
+        "{ARCHIVE}
+sessions:
+  plant: {{ url: '{SOURCE}', client_id: bridge }}
+  cloud: {{ url: '{DESTINATION}', client_id: bridge }}
+routes:
+  all:
+    from: {{ session: plant, topics: ['kept/#'] }}
+    delivery: outbox
+    bindings:
+      out: {{ session: cloud, steps: [split: '.[]'] }}
+      high: {{ session: cloud, steps: [split: '.[] | select(.v > 1)'] }}
+  off:
+    from: {{ session: plant, topics: ['off/#'] }}
+    delivery: outbox
+    archive: off
+    steps: [transform: '{{kwh}}']
+    bindings: {{ out: {{ session: cloud }} }}
+"
+    ));
+    builder.to(Mosquitto::builder()).await
+}
+
+/// Waits until a metric has this sum over all bindings.
+async fn until_metric(env: &Fixture, name: &str, sum: u64) {
+    let has_sum = async || (env.metrics().await.whole(name, &[]) == Some(sum)).then_some(());
+    wait_for(name, TIMEOUT, has_sum).await;
+}
+
+#[tokio::test]
+async fn a_part_that_two_bindings_make_is_one_row() {
+    let env = with_two_routes().await;
+    env.publish([RawPublish::new("kept/1", r#"[{"v":1},{"v":2},{"v":2}]"#)])
+        .await;
+    until_metric(&env, "bridge_delivered_total", 5).await;
+
+    assert_eq!(column(&env, "kept/1 --columns {v}", "v").await, [1, 2, 2]);
+}
+
+#[tokio::test]
+async fn i41_an_export_of_columns_is_no_success_if_a_split_fails() {
+    let env = with_steps("split: '.[]', split: '.r[]'").await;
+    env.publish([RawPublish::new(
+        "t",
+        r#"[{"r":[{"v":1}]},{"r":null,"v":2}]"#,
+    )])
+    .await;
+    env.until("it has failed", |it| it.dead_letters == 1).await;
+
+    let said = env.ask("find t --export jsonl --columns {v}").await;
+
+    assert_eq!(said.json()["v"], 1);
+    assert_says(&said.all(), &["exit 1", "split_failed 1"]);
+}
+
+#[tokio::test]
+async fn i41_a_delete_does_not_excuse_the_payloads_of_a_route_without_an_archive() {
+    let env = with_two_routes().await;
+    let publish = |topic| {
+        RawPublish::new(
+            topic,
+            if topic == "off/1" {
+                "{}"
+            } else {
+                r#"[{"v":2}]"#
+            },
+        )
+    };
+    env.publish(["kept/1", "off/1", "kept/2"].map(publish))
+        .await;
+    until_metric(&env, "bridge_delivered_total", 5).await;
+    env.run("delete kept/1 --yes").await;
+
+    let said = env.ask("find # --export csv").await;
+
+    assert_says(
+        &said.all(),
+        &["exit 1", "not_archived 1", "originals of some messages (1)"],
+    );
+}
+
+#[tokio::test]
+async fn an_export_by_content_names_the_changed_messages_whose_originals_it_cannot_search() {
+    let env = with_two_routes().await;
+    env.run("bindings pause off/out").await;
+    env.publish([RawPublish::new("off/1", r#"{"customer":42,"kwh":5}"#)])
+        .await;
+    until_metric(&env, "bridge_queue_depth", 1).await;
+
+    let said = env
+        .ask("find off/1 --where .customer==42 --export csv")
+        .await;
+
+    assert_says(&said.all(), &["only what they contain now was searched"]);
 }

@@ -64,9 +64,9 @@ impl StoredParts {
     }
 }
 
-/// Whether an original has several parts, and one of them does not match.
+/// Whether an original has several parts of which one does not match, or items that are no parts at all.
 pub(super) fn have_other_parts(splits: &[SplitOriginal]) -> bool {
     let has_other =
         |it: &SplitOriginal| it.parts.len() > 1 && it.parts.iter().any(|(_, matches)| !matches);
-    splits.iter().any(has_other)
+    splits.iter().any(|it| it.omits_items || has_other(it))
 }

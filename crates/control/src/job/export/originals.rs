@@ -39,6 +39,8 @@ struct WantedOriginal {
     /// Whether the archive has it.
     is_archived: bool,
     has_row: bool,
+    /// Whether a route with an archive has taken it.
+    is_for_archive: bool,
     /// Whether a delete has erased messages of its time.
     may_be_erased: bool,
 }
@@ -67,6 +69,12 @@ impl ExportWorker {
             end,
             ..self.filter.which.clone()
         };
+        let topology = self.shared.runtime.topology.current();
+        let unarchived = topology
+            .routes
+            .iter()
+            .filter(|it| it.archive == ArchivePolicy::Off);
+        let unarchived: Vec<_> = unarchived.map(|route| &route.name).collect();
         let mut wanted = WantedOriginals::default();
         loop {
             // A message that leaves the store meanwhile is in the trail afterwards.
@@ -84,7 +92,13 @@ impl ExportWorker {
                     made_by_bridge += 1;
                 } else if !matches!(record.outcome, MessageOutcome::DeadLetter(_)) {
                     let id = Some(id).filter(|id| is_old(*id) && Some(id.created_at()) >= first);
-                    wanted.change(id, |it| it.has_left = true);
+                    let binding = record.message_path.binding.as_ref();
+                    let is_for_archive =
+                        binding.is_none_or(|key| !unarchived.contains(&&key.route));
+                    wanted.change(id, |it| {
+                        it.has_left = true;
+                        it.is_for_archive |= is_for_archive;
+                    });
                 }
             })?;
             self.export_archived(&mut wanted, end.is_none())?;
@@ -286,11 +300,23 @@ impl ExportWorker {
             .ids
             .values()
             .filter(|it| it.has_left && !it.is_archived && !it.has_row);
-        let (erased, lost): (Vec<_>, Vec<_>) = missing.partition(|it| it.may_be_erased);
+        let (erased, lost): (Vec<_>, Vec<_>) =
+            missing.partition(|it| it.may_be_erased && it.is_for_archive);
         if !erased.is_empty() {
             let note = format!(
-                "some messages have no row, because a delete has erased their originals ({})",
+                "a delete has erased the originals of some messages ({}), so only those parts of them that still wait have rows",
                 erased.len()
+            );
+            self.shared.note_job(self.id, note);
+        }
+        let changed = wanted
+            .ids
+            .values()
+            .filter(|it| it.is_stored && !it.is_archived && !it.has_row);
+        if let (false, count @ 1..) = (self.filter.content.is_empty(), changed.count()) {
+            let note = format!(
+                "steps have changed some stored messages, and the archive lacks their originals ({count}); only what they \
+                 contain now was searched"
             );
             self.shared.note_job(self.id, note);
         }

@@ -195,7 +195,7 @@ mod tests {
 
     #[test]
     fn the_committed_openapi_file_is_up_to_date() {
-        let written = include_str!("../../../spec/openapi.yaml");
+        let written = include_str!("../../../../spec/openapi.yaml");
         assert!(
             serde_saphyr::from_str::<Value>(written).unwrap() == openapi(),
             "spec/openapi.yaml is out of date: run `cargo xtask spec`"
@@ -208,7 +208,7 @@ mod tests {
         let paths = api.get("paths").and_then(Value::as_object).unwrap();
         let described: BTreeSet<&str> = paths.keys().map(String::as_str).collect();
         // Paths in the list of routes are the only texts of that file that begin like this.
-        let source = include_str!("api.rs");
+        let source = include_str!("../api.rs");
         let texts = source.split('"').skip(1).step_by(2);
         let routed: BTreeSet<&str> = texts.filter(|text| text.starts_with("/api/")).collect();
         assert_eq!(described, routed);
