@@ -475,6 +475,7 @@ async fn i34_the_retained_topics_of_a_shared_queue_stay_within_the_budget() {
     measured.drain("retained topics, PostgreSQL", count).await;
 }
 
+/// On a busy machine, its run with MQTT 3.1.1 shows a defect that the book lists under "Known failures".
 #[tokio::test]
 #[ignore = "long suite: it measures memory"]
 async fn i34_a_two_way_route_with_100_000_retained_topics_stays_within_64_mib() {
