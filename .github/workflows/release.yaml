@@ -8,6 +8,9 @@ permissions:
   contents: read
 
 jobs:
+  advisories:
+    uses: ./.github/workflows/advisories.yaml
+
   build:
     runs-on: ubuntu-24.04
     # Debian has the cross compilers, and trying the package needs namespaces.
@@ -48,9 +51,12 @@ jobs:
           path: target/book
 
   publish:
-    needs: build
+    needs: [advisories, build]
     runs-on: ubuntu-24.04
     permissions:
+      # These two are for the provenance.
+      attestations: write
+      id-token: write
       contents: write
       packages: write
     env:
@@ -76,6 +82,20 @@ jobs:
           sed --in-place "s|^image: .*|image: $image|" config/helm/mqtt-bridge/values.yaml
           helm package config/helm/mqtt-bridge --destination chart
           helm push chart/*.tgz "oci://$registry/charts"
+          # An image or a chart in a registry is known by the digest of its manifest.
+          digest_of() { docker buildx imagetools inspect --raw "$1" | sha256sum | cut --delimiter=' ' --fields=1; }
+          for name in "$image" "$image"-{amd64,arm64,armhf} "$registry/charts/mqtt-bridge:$version"; do
+            echo "$(digest_of "$name")  $name"
+          done >pushed.sha256
+        shell: bash
+      - name: Provenance of the images and of the chart
+        uses: actions/attest-build-provenance@v2
+        with:
+          subject-checksums: pushed.sha256
+      - name: Provenance of the files
+        uses: actions/attest-build-provenance@v2
+        with:
+          subject-path: dist/*
       - name: Archives, packages, checksums and lists of components
         run: |
           sed --quiet "/^## ${GITHUB_REF_NAME#v} /,/^## /{/^## /!p}" CHANGELOG.md >notes.md

@@ -14,7 +14,7 @@ pub(crate) fn run() -> Result<()> {
         setup::provide(&[BUILD, LINTS].concat()).map(drop)
     })?;
     report.run(TaskStep::cargo("format", "fmt --all --check"))?;
-    // Advisories change without a change here, and need the network: see docs/releasing.md.
+    // Advisories change without a change here, and need the network. The workflow `advisories.yaml` checks them.
     let deny = "deny --locked check --hide-inclusion-graph --allow duplicate licenses bans sources";
     report.run(TaskStep::cargo("dependencies", deny))?;
     // The result must not depend on other linters that happen to be installed, or on a folder `.git`.

@@ -43,16 +43,30 @@ fn dependencies(target: &str, features: &[&str], edges: &str) -> Result<BTreeSet
     Ok(text.lines().filter_map(library).collect())
 }
 
+/// The SHA-256 hash of the archive of a library, in hexadecimal digits. Cargo refuses an archive with another hash than
+/// the one in `Cargo.lock`, and always writes the fields of that file in this form.
+fn hash_of<'a>(lock_file: &'a str, name: &str, version: &str) -> Option<&'a str> {
+    let heading = format!("\nname = \"{name}\"\nversion = \"{version}\"\n");
+    let (_, rest) = lock_file.split_once(&heading)?;
+    let mut fields = rest.lines().take_while(|line| !line.is_empty());
+    fields.find_map(|line| line.strip_prefix("checksum = \"")?.strip_suffix('"'))
+}
+
 /// The list in the format `CycloneDX`.
 pub(super) fn sbom(libraries: &BTreeSet<Library>) -> Result<String> {
+    let lock_file = String::from_utf8(super::tree::read(&root().join("Cargo.lock"))?)?;
     let component = |(name, version, licence): &Library| {
-        json!({
+        let hash = hash_of(&lock_file, name, version).with_context(|| {
+            format!("Cargo.lock has no checksum of {name} {version}; take it from crates.io")
+        })?;
+        Ok(json!({
             "type": "library",
             "name": name,
             "version": version,
             "purl": format!("pkg:cargo/{name}@{version}"),
+            "hashes": [{ "alg": "SHA-256", "content": hash }],
             "licenses": [{ "expression": licence }],
-        })
+        }))
     };
     let list = json!({
         "bomFormat": "CycloneDX",
@@ -61,7 +75,7 @@ pub(super) fn sbom(libraries: &BTreeSet<Library>) -> Result<String> {
         "metadata": {
             "component": { "type": "application", "name": "mqtt-bridge", "version": VERSION },
         },
-        "components": libraries.iter().map(component).collect::<Vec<_>>(),
+        "components": libraries.iter().map(component).collect::<Result<Vec<_>>>()?,
     });
     Ok(serde_json::to_string_pretty(&list)?)
 }
@@ -114,4 +128,26 @@ pub(super) fn licences(libraries: &BTreeSet<Library>) -> Result<String> {
         }
     }
     Ok(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_library_gets_the_hash_of_its_own_version_and_never_that_of_the_next_one() {
+        let lock_file = r#"
+[[package]]
+name = "a"
+version = "1.0.0"
+
+[[package]]
+name = "a"
+version = "1.0.0-rc"
+source = "registry+https://github.com/rust-lang/crates.io-index"
+checksum = "12ab"
+"#;
+        assert_eq!(hash_of(lock_file, "a", "1.0.0"), None);
+        assert_eq!(hash_of(lock_file, "a", "1.0.0-rc"), Some("12ab"));
+    }
 }
