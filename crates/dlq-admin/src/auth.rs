@@ -13,7 +13,7 @@ use std::time::Duration;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, header};
 use bridge_core::{Clock, Name, Timestamp};
 use bridge_net::http::Throttle;
-use bridge_net::keys::{Reload, Reloading};
+use bridge_net::keys::Reload;
 use bridge_trail::Actor;
 use parking_lot::Mutex;
 use rustix::process::geteuid;
@@ -22,6 +22,7 @@ use tracing::{error, info};
 
 pub(crate) use self::sessions::Logouts;
 use self::sessions::{CookieKey, PageSession};
+use self::token::WatchedToken;
 use crate::error::FileError;
 use crate::listener::Peer;
 
@@ -222,7 +223,7 @@ pub(crate) struct Auth {
 #[derive(Debug)]
 struct TokenEntry {
     settings: NamedToken,
-    token: Reloading<Token, FileError>,
+    token: WatchedToken,
 }
 
 /// An open page session, with the token that has opened it.
@@ -244,11 +245,24 @@ impl PageLogin {
 }
 
 impl TokenEntry {
-    fn open(settings: &NamedToken) -> Result<Arc<Self>, FileError> {
-        Ok(Arc::new(Self {
+    fn open(settings: &NamedToken) -> Arc<Self> {
+        Arc::new(Self {
             settings: settings.clone(),
-            token: settings.origin.open()?,
-        }))
+            token: settings.origin.open(),
+        })
+    }
+
+    fn current(&self) -> Result<Arc<Token>, FileError> {
+        (*self.token.current()).clone()
+    }
+
+    fn log_unusable(&self, why: &FileError) {
+        error!(
+            event = "admin_token_unusable",
+            error = %why,
+            name = self.settings.name,
+            "this token and its page sessions are refused until its file has a valid token again"
+        );
     }
 
     fn who(&self, via: String, peer: Peer) -> Principal {
@@ -268,6 +282,7 @@ impl Auth {
     pub(crate) fn open(tokens: &[NamedToken], clock: Arc<dyn Clock>) -> Result<Self, FileError> {
         let auth = Self::closed(clock);
         let credentials = tokens.iter().map(TokenEntry::open);
+        let credentials = credentials.map(|entry| entry.current().map(|_| entry));
         *auth.credentials.lock() = credentials.collect::<Result<_, _>>()?;
         Ok(auth)
     }
@@ -333,7 +348,7 @@ impl Auth {
     fn login_of(&self, cookie: &str) -> Option<PageLogin> {
         let credentials = self.credentials.lock().clone();
         let login = credentials.into_iter().find_map(|credential| {
-            let token = credential.token.current();
+            let token = credential.current().ok()?;
             let session = self.cookie_key(&credential, &token).verify(cookie)?;
             Some(PageLogin {
                 credential,
@@ -367,8 +382,9 @@ impl Auth {
     pub(crate) fn still_accepts(&self, who: &Principal) -> bool {
         let is_theirs = |credential: &Arc<TokenEntry>| {
             let NamedToken { name, role, .. } = &credential.settings;
-            let token = format!("token {}", credential.token.current().fingerprint());
-            *name == who.name && *role == who.role && who.via.ends_with(&token)
+            let is_same =
+                |it: Arc<Token>| who.via.ends_with(&format!("token {}", it.fingerprint()));
+            *name == who.name && *role == who.role && credential.current().is_ok_and(is_same)
         };
         who.access != ClientAccess::Token || self.credentials.lock().iter().any(is_theirs)
     }
@@ -408,22 +424,17 @@ impl Auth {
     /// text of their token are unchanged. This blocks, because it reads the files of new tokens.
     pub(crate) fn set_tokens(&self, tokens: &[NamedToken]) {
         let old = self.credentials.lock().clone();
-        let credentials = tokens.iter().filter_map(|token| {
+        let credentials = tokens.iter().map(|token| {
             let kept = old
                 .iter()
                 .find(|credential| credential.settings == *token)
                 .cloned();
-            kept.or_else(|| {
+            kept.unwrap_or_else(|| {
                 let opened = TokenEntry::open(token);
-                let log = |why: &FileError| {
-                    error!(
-                        event = "admin_token_unusable",
-                        error = %why,
-                        name = token.name,
-                        "this token is not accepted: correct its file, and restart the bridge"
-                    );
-                };
-                opened.inspect_err(log).ok()
+                if let Err(why) = opened.current() {
+                    opened.log_unusable(&why);
+                }
+                opened
             })
         });
         let credentials = credentials.collect();
@@ -435,21 +446,17 @@ impl Auth {
     pub(crate) fn reload_tokens(&self) {
         let credentials = self.credentials.lock().clone();
         for credential in credentials {
-            match credential.token.reload() {
-                Reload::Unchanged => {}
-                Reload::Renewed => info!(
+            if credential.token.reload() == Reload::Unchanged {
+                continue;
+            }
+            match credential.current() {
+                Ok(token) => info!(
                     event = "admin_token_renewed",
-                    token = %credential.token.current().fingerprint(),
+                    token = %token.fingerprint(),
                     name = credential.settings.name,
                     "the old token and its page sessions are not valid any more"
                 ),
-                Reload::Unusable(why) => error!(
-                    event = "admin_token_unusable",
-                    error = %why,
-                    name = credential.settings.name,
-                    "the new token cannot be used, and the old one stays valid: correct the file that the \
-                     configuration names under `admin`"
-                ),
+                Err(why) => credential.log_unusable(&why),
             }
         }
     }
@@ -462,7 +469,7 @@ impl Auth {
     ) -> Result<(Arc<TokenEntry>, Arc<Token>), AuthError> {
         let look = || {
             self.credentials.lock().iter().find_map(|credential| {
-                let token = credential.token.current();
+                let token = credential.current().ok()?;
                 token.is(presented).then(|| (credential.clone(), token))
             })
         };

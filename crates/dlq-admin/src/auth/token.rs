@@ -1,15 +1,20 @@
 //! The tokens of the admin API, of which only digests are kept.
 
+use std::convert::Infallible;
 use std::fmt;
 use std::path::PathBuf;
+use std::sync::Arc;
 
-use bridge_net::keys::Reloading;
+use bridge_net::keys::{FileContents, Reloading};
 use ring::digest::{Context, SHA256, digest};
 use ring::hmac;
 use subtle::ConstantTimeEq as _;
 
 use super::role::AccessRole;
 use crate::error::{FileError, InvalidToken, MAX_TOKEN_LENGTH, MIN_TOKEN_LENGTH};
+
+/// The token that a file has now, or why it has none.
+pub(super) type WatchedToken = Reloading<Result<Arc<Token>, FileError>, Infallible>;
 
 /// A token; its text is not kept.
 #[derive(Clone, PartialEq, Eq)]
@@ -35,7 +40,7 @@ pub enum TokenOrigin {
     /// The configuration.
     Text(Token),
     /// A file, which is read again when it changes. A newline at its end is not a part of the
-    /// token.
+    /// token. While the file has no valid token, it lets nobody in.
     File(PathBuf),
 }
 
@@ -100,17 +105,27 @@ impl fmt::Debug for Token {
 }
 
 impl TokenOrigin {
-    pub(crate) fn open(&self) -> Result<Reloading<Token, FileError>, FileError> {
-        match self.clone() {
-            Self::Text(token) => Reloading::open(Vec::new(), move |_| Ok(token.clone())),
-            Self::File(path) => Reloading::open(vec![path.clone()], move |contents| {
-                let text = std::str::from_utf8(contents.of(&path)?);
-                let text = text.map_err(|_| FileError::Token(InvalidToken::Character))?;
-                let text = text.strip_suffix('\n').unwrap_or(text);
-                let text = text.strip_suffix('\r').unwrap_or(text);
-                Token::parse(text).map_err(FileError::Token)
-            }),
-        }
+    /// Reads the token. A file without a valid token is a value too, so the old token ends with its file.
+    pub(super) fn open(&self) -> WatchedToken {
+        let paths = match self {
+            Self::Text(_) => Vec::new(),
+            Self::File(path) => vec![path.clone()],
+        };
+        let origin = self.clone();
+        let Ok(token) = Reloading::open(paths, move |files| Ok(origin.read(files).map(Arc::new)));
+        token
+    }
+
+    fn read(&self, files: &FileContents) -> Result<Token, FileError> {
+        let path = match self {
+            Self::Text(token) => return Ok(token.clone()),
+            Self::File(path) => path,
+        };
+        let text = std::str::from_utf8(files.of(path)?);
+        let text = text.map_err(|_| FileError::Token(InvalidToken::Character))?;
+        let text = text.strip_suffix('\n').unwrap_or(text);
+        let text = text.strip_suffix('\r').unwrap_or(text);
+        Token::parse(text).map_err(FileError::Token)
     }
 }
 

@@ -177,3 +177,59 @@ async fn a_changed_token_file_changes_the_accepted_token() {
     problem(&page().await.unwrap(), 401, "not-logged-in");
     fixture.stop().await;
 }
+
+#[tokio::test]
+async fn a_token_and_its_page_sessions_end_when_its_file_is_deleted_or_emptied() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("token");
+    std::fs::write(&path, "the-token-before-all").unwrap();
+    let fixture = Fixture::with(Setup {
+        token: TokenOrigin::File(path.clone()),
+        ..Setup::default()
+    })
+    .await;
+    let until_status = async |token: &str, status| {
+        let has_status =
+            async || (with_bearer(fixture.port, token).await.status == status).then_some(());
+        wait_for("the bridge has read the file", TIMEOUT, has_status).await;
+    };
+    for (token, rest) in [
+        ("a-token-that-is-deleted", None),
+        ("a-token-that-is-emptied", Some("")),
+    ] {
+        std::fs::write(&path, token).unwrap();
+        until_status(token, 200).await;
+        let (json, login) = (
+            [("content-type", "application/json")],
+            format!("{{\"token\": \"{token}\"}}"),
+        );
+        let opened = http::request(fixture.port, "POST", "/api/v1/session", &json, &login);
+        let opened = opened.await.unwrap();
+        let cookie = [(
+            "cookie",
+            opened
+                .header("set-cookie")
+                .unwrap()
+                .split(';')
+                .next()
+                .unwrap(),
+        )];
+        let page = async || {
+            http::request(fixture.port, "GET", ASK, &cookie, "")
+                .await
+                .unwrap()
+        };
+        assert_eq!(page().await.status, 200);
+
+        rest.map_or_else(
+            || std::fs::remove_file(&path),
+            |it| std::fs::write(&path, it),
+        )
+        .unwrap();
+
+        until_status(token, 401).await;
+        problem(&page().await, 401, "not-logged-in");
+        assert_eq!(with_bearer(fixture.port, "").await.status, 401);
+    }
+    fixture.stop().await;
+}

@@ -280,7 +280,7 @@ impl HttpEndpoint {
 
     /// Returns whether the client has logged in: false if the session needs no login.
     async fn check_login(&self, head: &Parts, peer: IpAddr) -> Result<bool, Declined> {
-        let expected = self.authorization.get(&self.settings, None).await;
+        let expected = self.authorization.expected(&self.settings).await;
         let Some(expected) = expected.map_err(|_| NO_SECRET)? else {
             return Ok(false);
         };

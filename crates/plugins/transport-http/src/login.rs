@@ -56,12 +56,31 @@ impl Authorization {
         settings: &Arc<HttpSettings>,
         refused: Option<&HeaderValue>,
     ) -> Result<Option<HeaderValue>, LinkFault> {
-        let state = &mut *self.0.lock().await;
-        let now = Instant::now();
-        state.current.take_if(|it| {
+        let has_ended = |it: &Credential, now| {
             it.expires_at.is_some_and(|at| at <= now)
                 || (refused.is_some() && refused == it.value.as_ref())
-        });
+        };
+        self.get_unless(settings, has_ended).await
+    }
+
+    /// The value that a client of a source has to send. It never falls back to an old value: a secret that lets somebody
+    /// in ends with its file.
+    pub(crate) async fn expected(
+        &self,
+        settings: &Arc<HttpSettings>,
+    ) -> Result<Option<HeaderValue>, LinkFault> {
+        self.get_unless(settings, |it, now| it.renew_at <= now)
+            .await
+    }
+
+    async fn get_unless(
+        &self,
+        settings: &Arc<HttpSettings>,
+        has_ended: impl Fn(&Credential, Instant) -> bool,
+    ) -> Result<Option<HeaderValue>, LinkFault> {
+        let state = &mut *self.0.lock().await;
+        let now = Instant::now();
+        state.current.take_if(|it| has_ended(it, now));
         if let Some(current) = state.current.as_ref().filter(|it| now < it.renew_at) {
             return Ok(current.value.clone());
         }

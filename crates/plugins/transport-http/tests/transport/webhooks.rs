@@ -135,6 +135,40 @@ async fn wrong_tokens_are_logged_and_slowed_and_the_right_one_still_works() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it waits 10 s until the files are read again"]
+async fn a_source_refuses_everybody_while_the_file_of_its_secret_is_gone() {
+    let signature = "sha256=757107ea0eb2509fc211221cce984b8a37570b6d7586c22c46f4379c8b043e17";
+    let refuses = async |fields: &str, secret: &str, header: (&str, &str)| {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("secret");
+        std::fs::write(&path, secret).unwrap();
+        let (port, _site) = listening(&fields.replace("FILE", path.to_str().unwrap())).await;
+        let send = async || post(&port, &[header], "Hello, World!").await;
+        assert_eq!(send().await, 202);
+
+        std::fs::remove_file(&path).unwrap();
+
+        let is_refused = async || (send().await == 503).then_some(());
+        bridge_testkit::wait_for("the secret has ended", TIMEOUT, is_refused).await;
+        std::fs::write(&path, secret).unwrap();
+        assert_eq!(send().await, 202, "{fields}");
+    };
+    tokio::join!(
+        refuses("token_file: FILE", "abc", ("authorization", "Bearer abc")),
+        refuses(
+            "username: me, password_file: FILE",
+            "pw",
+            ("authorization", "Basic bWU6cHc=")
+        ),
+        refuses(
+            "signature: { secret_file: FILE }",
+            "It's a Secret to Everybody",
+            ("X-Hub-Signature-256", signature)
+        ),
+    );
+}
+
+#[tokio::test]
 async fn no_spelling_lets_a_publisher_set_a_header_of_the_session_or_the_binding() {
     let app = HttpApp::start().await;
     let session = format!(
