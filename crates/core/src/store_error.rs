@@ -14,7 +14,7 @@ pub enum StoreError {
         /// The data folder.
         place: String,
     },
-    /// An earlier put for the same binding failed, and [`DeliveryStore::resume`] has not been called yet.
+    /// An earlier put for the same binding failed, and [`resume`](crate::DeliveryStore::resume) has not been called yet.
     #[error("an earlier message for this binding could not be stored")]
     Behind,
     /// The operating system failed.

@@ -5,7 +5,7 @@
 //! history: what publishers had acknowledged, what has passed the line from the source, what receivers
 //! got, the final retained messages, and what the bridge has told its operator.
 //!
-//! [`line`] has the runs on a slow line, beside Mosquitto's bridge.
+//! [`line`](mod@line) has the runs on a slow line, beside Mosquitto's bridge.
 
 mod anomaly;
 mod history;
