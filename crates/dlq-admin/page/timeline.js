@@ -39,9 +39,10 @@ export function timeline() {
 	let [showsAll, asked, changed, known] = [false, 0, 0, ''];
 
 	function display() {
-		all.hidden = items.length <= FIRST;
-		say(all, showsAll ? 'Show fewer' : `Show ${many(items.length, 'incident')}`);
-		const shown = [...groups(showsAll ? items : items.slice(0, FIRST), (it) => it.text)];
+		const joined = joinReplicas(items);
+		all.hidden = joined.length <= FIRST;
+		say(all, showsAll ? 'Show fewer' : `Show ${many(joined.length, 'incident')}`);
+		const shown = [...groups(showsAll ? joined : joined.slice(0, FIRST), (it) => it.text)];
 		keyed(
 			list,
 			shown,
@@ -90,8 +91,28 @@ export function timeline() {
 	return { root, refresh };
 }
 
-/** @param {IncidentView} incident */
-function entry({ severity, since, until, summary, cause, replica }) {
+/**
+ * Each replica records an incident of its own. Those that say the same at the same time are one entry.
+ * @param {IncidentView[]} items The one that began last comes first.
+ */
+function joinReplicas(items) {
+	/** @type {(IncidentView & { replicas: string[] })[]} */
+	const joined = [];
+	for (const it of items) {
+		const { replica, summary, until } = it;
+		const same = joined.findLast((other) => other.summary === summary && !(until && until < other.since));
+		if (same && replica && !same.replicas.includes(replica)) {
+			same.since = it.since;
+			same.until = until && same.until && (until > same.until ? until : same.until);
+			same.text += it.text;
+			same.replicas.push(replica);
+		} else joined.push({ ...it, replicas: replica ? [replica] : [] });
+	}
+	return joined;
+}
+
+/** @param {IncidentView & { replicas: string[] }} incident */
+function entry({ severity, since, until, summary, cause, replicas }) {
 	const lasted = until ? `for ${duration((Date.parse(until) - Date.parse(since)) / 1000)}` : 'until now';
 	/** The value of a field for a local time, `shift` milliseconds later. @type {(time: string, shift: number) => string} */
 	const field = (time, shift) =>
@@ -105,8 +126,9 @@ function entry({ severity, since, until, summary, cause, replica }) {
 			'span',
 			{},
 			h('time', { datetime: since, title: `${since} (UTC)` }, `${local(since)}, ${lasted}`),
-			replica && ` at replica ${visible(replica)}`,
 			`: ${visible(localTimes([summary, cause].filter(Boolean).join(': ')))} `,
+			replicas.length > 0 &&
+				`(at ${replicas.length > 1 ? `${replicas.length} replicas` : `replica ${visible(replicas[0] ?? '')}`}) `,
 			h('a', { href: `#/messages${query(period)}` }, 'Messages of this time'),
 		),
 	);

@@ -191,7 +191,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Query {
     }
 }
 
-/// The body of a call that has none. It may be empty or `{}`: an option there would be ignored (I41).
+/// The body of a call that has none. It may be empty, `null` or `{}`: an option there would be ignored (I41).
 #[derive(Debug)]
 pub(crate) struct NoBody;
 
@@ -201,7 +201,10 @@ impl<S: Send + Sync> axum::extract::FromRequest<S> for NoBody {
     async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
         let bytes = body(request, BODY).await?;
         let marks = bytes.iter().filter(|byte| !byte.is_ascii_whitespace());
-        if marks.clone().next().is_none() || marks.eq(b"{}") {
+        if ["", "null", "{}"]
+            .iter()
+            .any(|it| marks.clone().eq(it.as_bytes()))
+        {
             return Ok(Self);
         }
         let detail = "this call has no body; its options are in the query";

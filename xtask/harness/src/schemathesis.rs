@@ -91,9 +91,12 @@ async fn try_out(program_of_bridge: &Path) -> Result<()> {
     })
     .await;
 
+    // Without this parameter, an export that lacks rows breaks its connection on purpose.
+    let settings = "[[operations]]\ninclude-operation-id = \"export_messages\"\nparameters = { allow_incomplete = \"true\" }\n";
+    std::fs::write(schemathesis_folder().join("schemathesis.toml"), settings)?;
     let mut command = Command::new(program());
     command
-        // schemathesis writes a cache into its working directory.
+        // schemathesis reads its settings from its working directory, and writes a cache there.
         .current_dir(schemathesis_folder())
         .arg("run")
         .arg(root().join("spec/openapi.yaml"))

@@ -65,19 +65,19 @@ in_both_deployments!(
 );
 
 async fn a_large_selection_becomes_a_job_that_shows_its_progress(deployment: Deployment) {
-    // A part of a burst goes through the queue, and is deferred first.
+    // One call answers for at most 10,000 dead letters. A part of a burst goes through the queue, and is deferred first.
     let fixture =
         PageFixture::with_cloud(deployment, ", deferred: { window: 1s, retry_interval: 1s }").await;
     let mut at_cloud = subscriber(&fixture.cloud).await;
-    let numbers = 0..1_200_u32;
+    let numbers = 0..10_200_u32;
     let denied = numbers.map(|n| RawPublish::new("sensors/boiler", n.to_string()));
     fixture.publish(denied).await;
-    fixture.dead_letters(1_200).await;
+    fixture.dead_letters(10_200).await;
     fixture.mend().await;
     let page = PageDriver::logged_in(&fixture).await;
     let browser = &page.browser;
     page.go("#/dead-letters").await;
-    browser.sees("1,200 dead letters").await;
+    browser.sees("10,200 dead letters").await;
 
     // Go to the next page and back. The newest dead letters come first.
     let first = "document.querySelector('tbody tr').dataset.id";
@@ -89,17 +89,16 @@ async fn a_large_selection_becomes_a_job_that_shows_its_progress(deployment: Dep
     browser.sees("page 1").await;
     assert!(browser.is(&format!("{first} === {newest}")).await);
 
-    page.click("button", "Send all 1,200 again").await;
-    browser.sees("as a job").await;
+    page.click("button", "Send all 10,200 again").await;
     page.click("button", "Redrive").await;
     browser.sees("The job has started").await;
     page.click("a", "Show the jobs").await;
     browser.sees("done").await;
-    browser.sees("checked 1,200 of 1,200, 1,200 match").await;
+    browser.sees("checked 10,200 of 10,200, 10,200 match").await;
     fixture.dead_letters(0).await;
-    let came = at_cloud.collect(1_200, TIMEOUT).await.unwrap();
+    let came = at_cloud.collect(10_200, TIMEOUT).await.unwrap();
     let numbers = came.iter().map(|it| it.text().parse().unwrap());
-    deployment.assert_arrived(numbers.collect(), (0..1_200_u32).collect());
+    deployment.assert_arrived(numbers.collect(), (0..10_200_u32).collect());
 }
 in_both_deployments!(
     #[ignore = "long suite: the gate opens the page only for a redrive and for markup"]

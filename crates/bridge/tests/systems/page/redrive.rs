@@ -129,7 +129,7 @@ async fn a_redrive_shows_which_entries_were_refused_again_or_already_moved(deplo
     other.browser.sees("1 deleted").await;
     other.click("button", "Close").await;
     other.go("#/messages?search=sensors/b").await;
-    other.browser.sees("deleted by admin at ").await;
+    other.browser.sees("; deleted by admin ").await;
 
     // The list does not change by itself. The page only says that it is out of date.
     page.browser

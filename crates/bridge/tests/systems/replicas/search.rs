@@ -132,7 +132,8 @@ async fn every_replica_finds_30_of_30_also_after_all_were_replaced() {
     }
     let offline = group.command("find t/orders").await;
     assert_eq!(offline.matches("delivered").count(), 30, "{offline}");
-    assert_eq!(offline.lines().count(), 31, "{offline}");
+    let (table, _) = offline.split_once("incidents in this time").unwrap();
+    assert_eq!(table.trim_end().lines().count(), 31, "{offline}");
     assert_eq!(group.command("trail export").await.lines().count(), 30);
     let verified = group.command("trail verify").await;
     assert!(verified.contains("30 records"), "{verified}");

@@ -156,8 +156,8 @@ async fn until_answered(admin: AdminClient, path: &str, body: &str) -> (u16, Val
             Ok(answer) if [200, 207].contains(&answer.status) => {
                 return (answer.status, serde_json::from_str(&answer.body).unwrap());
             }
-            // 503 means that too many calls are running.
-            Ok(answer) => assert_eq!(answer.status, 503, "{}", answer.body),
+            // Too many calls are running, or the bridge cannot serve yet.
+            Ok(answer) => assert!([429, 503].contains(&answer.status), "{}", answer.body),
             Err(error) => assert!(Instant::now() < end, "no answer: {error}"),
         }
         sleep(PACE).await;
