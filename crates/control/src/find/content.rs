@@ -264,8 +264,14 @@ impl ControlShared {
         let is_early = gaps
             .iter()
             .any(|gap| gap.cause == GapCause::BeforeBeginning);
-        if is_early && covers_it && trail.search(&before, 1)?.records.is_empty() {
-            gaps.retain(|gap| gap.cause != GapCause::BeforeBeginning);
+        if is_early && covers_it {
+            // A result of a step has not come from a source, and its time may be that of a wrong clock.
+            let mut has_come = false;
+            trail.visit(&before, |record| {
+                has_come = !record.is_emitted();
+                !has_come
+            })?;
+            gaps.retain(|gap| has_come || gap.cause != GapCause::BeforeBeginning);
         }
         Ok((begins, gaps))
     }

@@ -250,7 +250,8 @@ async fn i42_the_messages_of_a_boot_in_1970_do_not_count_as_older_than_the_archi
     let (mut gateway, plant, database) = energy().await;
     gateway.cut_power(100).await;
     publish_counts(&plant, &LATER_COUNTS).await;
-    gateway.until_received(3).await;
+    // These results are made in 1970 too.
+    until_rows(&database, FROM_TEN, "5 1").await;
     gateway.clock.set(at(11, 1));
     gateway.until_without("clock_behind").await;
     publish_counts(&plant, &[(at(10, 45), 122), (at(11, 0), 123)]).await;
@@ -264,11 +265,14 @@ async fn i42_the_messages_of_a_boot_in_1970_do_not_count_as_older_than_the_archi
     // The folder of a stopped bridge gives the true times too.
     gateway.recipe.bridge.kill().await;
     ShiftedClock::reboot(&Gateway::data_dir(&gateway.recipe));
-    let found = gateway.run("find meters/1 --json").await;
+    let found = gateway.run("find meters/1 --state merged --json").await;
     assert!(
-        found.status.success() && !says(&found, "1970-"),
+        says(&found, "2026-07-15T11:0") && !says(&found, "1970-"),
         "{found:?}"
     );
+    // The book lists this under "Known failures". When it is corrected, no result has that year.
+    let results = gateway.run("find meters/1 --state delivered --json").await;
+    assert!(says(&results, "1970-"), "{results:?}");
 }
 
 #[tokio::test]
