@@ -121,6 +121,9 @@ pub(crate) struct ConnectionArgs {
     /// replaces the certificates that the operating system trusts
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
     pub(crate) ca_file: Option<PathBuf>,
+    /// A file with revocation lists, one of them from the authority that signed the certificate of the admin API
+    #[arg(long, value_name = "FILE", help_heading = HEADING)]
+    pub(crate) crl_file: Option<PathBuf>,
     /// How long to wait while the bridge sends nothing, such as 500ms or 30s
     #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = parse_timeout, help_heading = HEADING)]
     pub(crate) timeout: Duration,
@@ -214,6 +217,7 @@ impl SourceArgs {
             config: Some(config),
             token_file: None,
             ca_file: None,
+            crl_file: None,
             timeout: Duration::from_secs(30),
         };
         Self {

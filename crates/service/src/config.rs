@@ -89,6 +89,8 @@ pub struct Config {
     pub tests: usize,
     /// The fields of the file that contain a variable or name a file.
     pub references: References,
+    /// The files that the fields name, by the paths of the fields.
+    pub files: BTreeMap<String, PathBuf>,
     /// The file as JSON, with its variables unexpanded and its secrets masked.
     pub redacted: Arc<str>,
     /// Whether this replica leaves its group. No file sets this: the service does, and retires the routes.
@@ -456,6 +458,7 @@ pub(crate) fn read(
         log_level: fields.log_level,
         tests: root.at("tests").keys().count(),
         references: References::default(),
+        files: root.files(),
         redacted: root.redacted().to_string().into(),
         is_leaving: false,
     })

@@ -1,5 +1,6 @@
 //! The state of a service for the admin API, the monitor, and the program that runs it.
 
+pub(crate) mod credentials;
 pub(crate) mod symptoms;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,7 +33,6 @@ use crate::sessions::{Sessions, has_one_connection, roles};
 use crate::storage::OpenStore;
 use crate::storage::shared::Replica;
 use crate::telemetry::metrics::Samples;
-use crate::telemetry::polled::Polled;
 
 /// Reads the status and the metrics of a service.
 pub struct Observer {
@@ -73,7 +73,7 @@ pub(crate) struct ObserverParts {
 struct Applied {
     config: Arc<Config>,
     described: Arc<BridgeInfo>,
-    certificates: Option<symptoms::CertificateFiles>,
+    certificates: credentials::Certificates,
     readers: BTreeMap<Name, Arc<dyn SessionReader>>,
     writers: BTreeMap<Name, Arc<dyn SessionWriter>>,
     /// The sessions whose reader and writer share a connection.
@@ -85,7 +85,7 @@ impl Applied {
         Arc::new(Self {
             config: Arc::new(config.clone()),
             described: Arc::new(describe(config)),
-            certificates: symptoms::certificate_files(config),
+            certificates: credentials::Certificates::new(config),
             readers: sessions.readers.clone(),
             writers: sessions.writers.clone(),
             one_connection: (config.sessions.keys())
@@ -174,10 +174,6 @@ impl Observer {
             }
             found.extend(symptoms::takeovers(session, &stats));
             found.extend(symptoms::unexplained_closes(session, &stats));
-            let certificate = stats.certificate_expiry.and_then(|expiry| {
-                symptoms::certificate(&format!("session {session}"), expiry, self.clock.wall())
-            });
-            found.extend(certificate.map(|symptom| symptom.of_session(session)));
         }
         for (session, writer) in &applied.writers {
             if matches!(writer.link(), LinkState::Up { limits, .. } if limits.maximum_qos < QoS::ExactlyOnce)
@@ -186,9 +182,8 @@ impl Observer {
                 found.extend(symptoms::lowered_qos(&applied.config, session, cause));
             }
         }
-        for (owner, expiry) in applied.certificates.iter().flat_map(Polled::get) {
-            found.extend(symptoms::certificate(&owner, expiry, self.clock.wall()));
-        }
+        found.extend(credentials::renewal_faults(&applied.config));
+        found.extend((applied.certificates).symptoms(&applied.config, self.clock.wall()));
         facts
     }
 
@@ -241,6 +236,7 @@ impl Observer {
             }
             samples.session_counters(session, role, &stats);
         }
+        applied.certificates.metrics(&applied.config, &mut samples);
         samples.build_info(&applied.config.bridge_id);
         self.storage.metrics(&mut samples);
         let conditions = self.overview.status().conditions;

@@ -29,6 +29,7 @@ use crate::config::Config;
 use crate::environment::Environment;
 use crate::error::ServiceError;
 use crate::observer::Observer;
+use crate::observer::credentials::continue_after_reload;
 use crate::reload::difference::ConfigDiff;
 use crate::service::checkpoints::CheckpointTask;
 use crate::service::listener::ListenerTask;
@@ -164,6 +165,7 @@ impl Service {
             if !force && !plan.refusals.is_empty() {
                 return Err(ReloadError::Refused(plan.refusals));
             }
+            continue_after_reload(&self.observer.config(), &config);
             if plan.changes.is_empty() {
                 // A value may have moved into a variable, which `plan` may read from now on.
                 self.observer.set_config(&config, &self.sessions);

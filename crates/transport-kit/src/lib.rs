@@ -34,8 +34,10 @@ mod transport;
 
 pub use batch_parts::BatchParts;
 pub use bridge_net::dial::{DialError, MaybeTlsStream};
-pub use bridge_net::settings::LoginSettings;
-pub use bridge_net::{Activity, Address, IdleTimeout, MonitoredStream, keys};
+pub use bridge_net::settings::{LoginSettings, PasswordSettings, TokenSettings};
+pub use bridge_net::{
+    Activity, Address, AnswerLimit, BoundedStream, IdleTimeout, MonitoredStream, credentials, keys,
+};
 pub use identity::{Identity, Mode, Suffix};
 pub use position::{SavedPosition, UnknownPosition};
 pub use probe::{BrokerLimits, ProbeFinding, ProbeOptions, ProbeReport, TableReport};
@@ -46,7 +48,8 @@ pub use provider::{
 pub use reconnect_delay::ReconnectDelay;
 pub use rounds::Rounds;
 pub use sections::{
-    BatchSection, ConnectionSection, ConsumerGroup, ReconnectSection, StartPosition, TemplateText,
+    BatchSection, ConnectionSection, ConsumerGroup, MessageSizeLimit, ReconnectSection,
+    StartPosition, TemplateText,
 };
 pub use session::{
     Roles, Session, SessionInfo, SessionReader, SessionState, SessionUse, SessionWriter, Side,

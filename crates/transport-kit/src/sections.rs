@@ -15,6 +15,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
+use crate::credentials::CredentialStore;
 use crate::keys::{Secret, Tls};
 use crate::provider::{
     BindingTarget, BridgeContext, ConfiguredSession, RouteContext, SessionSection, SourceUse,
@@ -46,8 +47,8 @@ impl TemplateText {
 /// How a session connects.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub struct ConnectionSection {
-    /// The encryption and the certificates of both sides, if the scheme means TLS; when the files
-    /// change, the session reconnects with the new ones.
+    /// The encryption and the certificates of both sides, if the scheme means TLS; the bridge notices
+    /// within seconds when the files change.
     pub tls: Option<TlsSettings>,
     /// The HTTP proxy to the server; without this section there is none: the bridge ignores
     /// `HTTPS_PROXY`.
@@ -83,6 +84,14 @@ pub struct ConsumerGroup {
     /// Where a new consumer group begins to read.
     #[schemars(extend("default" = "earliest"))]
     pub start: StartPosition,
+}
+
+/// The field of a session whose server could send a message of any size (I34).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+pub struct MessageSizeLimit {
+    /// As a source: the largest message that the bridge reads; a larger one ends the connection.
+    #[schemars(transform = size("1 KiB", "255 MiB"), extend("default" = "16 MiB"))]
+    pub max_message_size: usize,
 }
 
 /// Where a new consumer group begins to read.
@@ -332,6 +341,7 @@ fn read_session<T: Transport>(
         more_urls: urls.collect(),
         proxy,
         dialer: TcpDialer::default(),
+        credentials: CredentialStore::default(),
         allow_plaintext_credentials: connection.allow_plaintext_credentials,
         connect_timeout: connection.connect_timeout,
         answer_timeout: common.answer_timeout,

@@ -2,7 +2,6 @@
 
 use std::any::Any;
 use std::fmt;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,12 +10,18 @@ use bridge_core::{
     SourceState, StateStore,
 };
 
+use crate::credentials::CredentialStore;
 use crate::{DesiredSubscriptions, ProbeOptions, ProbeReport, SessionStats};
 
 /// The checked settings of one session, from which its connections are started.
 pub trait Session: Any + Send + Sync + fmt::Debug {
     /// The facts that operators see.
     fn info(&self, roles: Roles) -> SessionInfo;
+
+    /// The credentials with which the connections log in.
+    fn credentials(&self) -> Option<&CredentialStore> {
+        None
+    }
 
     /// Whether a reload can keep the connection of one side, if the session changes to `new`.
     fn keeps(&self, side: Side, usage: &SessionUse, new: (&dyn Session, &SessionUse)) -> bool;
@@ -207,9 +212,6 @@ pub struct SessionInfo {
     pub max_sync_delay: Option<Duration>,
     /// The preset and the declared limits that apply: fields with their values.
     pub limits: Vec<(&'static str, String)>,
-    /// The PEM file with the certificate of the session, if [`SessionStats`] does not say when it
-    /// expires.
-    pub certificate_file: Option<PathBuf>,
 }
 
 impl SessionInfo {

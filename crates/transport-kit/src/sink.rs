@@ -79,6 +79,7 @@ impl BatchSink {
         clock: Arc<dyn Clock>,
         permit: Option<Arc<dyn Permit>>,
     ) -> Self {
+        let of_trials = settings.clone();
         let driver = Arc::new(SinkDriver {
             session: Box::new(BatchSession {
                 transport,
@@ -99,7 +100,12 @@ impl BatchSink {
         let ended = CancellationToken::new();
         let (running, guard) = (driver.clone(), ended.clone().drop_guard());
         let task = AbortOnDropHandle::new(tokio::spawn(async move {
-            running.run().await;
+            let trial = || transport.try_login(of_trials.clone());
+            tokio::select! {
+                biased;
+                () = running.run() => {}
+                () = running.health.renew_credentials(trial) => {}
+            }
             drop(guard);
         }));
         Self {

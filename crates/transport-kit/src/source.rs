@@ -38,13 +38,13 @@ pub struct ReceiverSource {
 impl ReceiverSource {
     /// Creates the source; `None` if the transport is only a destination.
     pub fn start<T: Transport>(
-        transport: &T,
+        transport: &'static T,
         settings: Arc<SessionSettings<T::Options>>,
         filters: Vec<TopicFilter>,
         clock: Arc<dyn Clock>,
     ) -> Option<Self> {
         let receiver = transport.receiver(settings.clone(), &filters)?;
-        let inbox = SourceInbox::new(Health::new(settings, "reader", clock));
+        let inbox = SourceInbox::new(Health::new(settings.clone(), "reader", clock));
         let (asked, ended) = (Arc::new(Notify::new()), CancellationToken::new());
         let delay = Arc::new(ReconnectDelay::default());
         let (work, guard) = (
@@ -57,8 +57,13 @@ impl ReceiverSource {
             ),
             ended.clone().drop_guard(),
         );
+        let parts = inbox.0.clone();
         let task = AbortOnDropHandle::new(tokio::spawn(async move {
-            work.await;
+            tokio::select! {
+                biased;
+                () = work => {}
+                () = parts.health.renew_credentials(|| transport.try_login(settings.clone())) => {}
+            }
             drop(guard);
         }));
         Some(Self {

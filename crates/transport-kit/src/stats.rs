@@ -1,7 +1,5 @@
 //! The counters of a connection. All transports have the same ones, so one alert rule covers them.
 
-use bridge_core::Timestamp;
-
 /// The bytes that have passed the sockets of a session: with TLS and WebSocket, without the headers of
 /// TCP and IP.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -17,8 +15,6 @@ pub struct SessionBytes {
 pub struct SessionStats {
     /// Whether the session is connected.
     pub connected: bool,
-    /// When the client certificate in use expires, if there is one.
-    pub certificate_expiry: Option<Timestamp>,
     /// The bytes of its connections, if the transport counts them.
     pub bytes: Option<SessionBytes>,
     /// Connections that were established.

@@ -18,6 +18,7 @@ use parking_lot::Mutex;
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
+use crate::credentials::LoginError;
 use crate::keys::KeyError;
 use crate::{Roles, RouteContext, SessionSettings, SourceInbox, TableReport, Url};
 
@@ -96,6 +97,15 @@ pub trait Transport: Send + Sync + fmt::Debug + 'static {
         &self,
         settings: Arc<SessionSettings<Self::Options>>,
     ) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>>;
+
+    /// Logs in on a second connection, and closes it. The kit calls this when the credentials have changed, so
+    /// that a refusal shows while the session still works. `None` if only a message can test a login.
+    fn try_login(
+        &self,
+        settings: Arc<SessionSettings<Self::Options>>,
+    ) -> Option<BoxFuture<'_, Result<(), LinkFault>>> {
+        Some(Box::pin(async { self.connect(settings).await.map(drop) }))
+    }
 
     /// Creates a receiver, which does not connect yet. `None` if the transport is only a destination.
     fn receiver(
@@ -310,6 +320,12 @@ impl LinkFault {
     /// The server is unavailable because of `error`.
     pub fn unavailable(error: impl fmt::Display) -> Self {
         Self::Unavailable(error.to_string())
+    }
+}
+
+impl LoginError for LinkFault {
+    fn may_be_refusal(&self) -> bool {
+        !matches!(self, Self::Overloaded { .. })
     }
 }
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use bridge_core::{BoxFuture, Clock, Outgoing, Permit, Source as _, SourceState};
+use bridge_net::credentials::CredentialStore;
 use bridge_transport_kit::{
     DesiredSubscriptions, ProbeOptions, ProbeReport, Roles, Session, SessionInfo, SessionReader,
     SessionState, SessionStats, SessionUse, SessionWriter, Side,
@@ -35,7 +36,6 @@ impl Session for SessionConfig {
     fn info(&self, roles: Roles) -> SessionInfo {
         let writer_id = self.second_client_id(roles).unwrap_or(&self.client_id);
         SessionInfo {
-            certificate_file: None,
             transport: "MQTT",
             urls: self.brokers.iter().map(ToString::to_string).collect(),
             servers: self.brokers.iter().map(broker_key).collect(),
@@ -67,6 +67,10 @@ impl Session for SessionConfig {
             },
             limits: self.limit_fields(),
         }
+    }
+
+    fn credentials(&self) -> Option<&CredentialStore> {
+        Some(&self.credentials)
     }
 
     fn keeps(&self, side: Side, usage: &SessionUse, new: (&dyn Session, &SessionUse)) -> bool {
@@ -105,11 +109,10 @@ impl Session for SessionConfig {
     }
 
     fn has_same_recipient(&self, new: &dyn Session) -> bool {
-        let user = |it: &Self| Some(it.credentials.as_ref()?.username.clone());
         new.downcast_ref::<Self>().is_some_and(|new| {
             self.brokers == new.brokers
                 && self.client_id == new.client_id
-                && user(self) == user(new)
+                && self.login.username == new.login.username
         })
     }
 

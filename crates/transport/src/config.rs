@@ -3,6 +3,7 @@
 mod connections;
 mod endpoint;
 mod limits;
+mod login;
 mod network;
 mod preset;
 mod window;
@@ -17,10 +18,13 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 pub use bridge_net::Address;
+use bridge_net::credentials::CredentialStore;
 pub use bridge_net::dial::HttpProxy;
 pub use bridge_net::keys::{ClientCertificate, Password, Secret, Tls, TlsVersion, Trust};
 pub use endpoint::{BrokerAddress, Brokers, Endpoint, WebSocket};
 pub use limits::SessionLimits;
+pub use login::{MqttLogin, SecretForm};
+pub(crate) use login::{SAS_RENEWAL, sas_token};
 pub use network::{Dialer, Duplex, Network};
 pub use preset::Preset;
 pub use window::DeclaredWindow;
@@ -45,8 +49,10 @@ pub struct SessionConfig {
     pub connections: u8,
     /// Whether the broker keeps the session of the receiving connection.
     pub kind: SessionKind,
-    /// User name and password, if any.
-    pub credentials: Option<Credentials>,
+    /// The login.
+    pub login: MqttLogin,
+    /// The credentials in use, which all connections of the session share.
+    pub credentials: CredentialStore,
     /// The keep-alive: how long the connection may be silent, MQTT 5 §3.1.2.10. Whole seconds, at
     /// least 1.
     pub keep_alive: Duration,
@@ -126,7 +132,8 @@ impl SessionConfig {
             kind: SessionKind::Persistent {
                 expiry: seconds(24 * 60 * 60),
             },
-            credentials: None,
+            login: MqttLogin::default(),
+            credentials: CredentialStore::default(),
             keep_alive: seconds(30),
             connect_timeout: seconds(10),
             answer_timeout: seconds(20),
@@ -278,13 +285,4 @@ impl SessionKind {
             }
         }
     }
-}
-
-/// User name and password.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Credentials {
-    /// The user name.
-    pub username: String,
-    /// The password.
-    pub password: Option<Password>,
 }

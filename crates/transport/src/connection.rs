@@ -35,6 +35,7 @@ use bridge_mqtt::{
     AckTicket, Bottleneck, Client, ClientEvent, ConnAck, Connect, ConnectionParams, Decoder,
     KeepAliveStatus, OutputBuffer, Protocol, ProtocolViolation, Publish,
 };
+use bridge_net::credentials::Credentials;
 use bytes::BytesMut;
 use tokio::io::AsyncWrite;
 use tokio::sync::{Semaphore, oneshot};
@@ -97,7 +98,7 @@ pub(crate) trait MessageHandler: Send {
 }
 
 /// The parameters of a new connection.
-#[derive(Debug)]
+#[derive(Debug, Clone, Copy)]
 pub(crate) struct ConnectOptions<'a> {
     pub(crate) client_id: &'a str,
     /// Whether the broker starts a new session.
@@ -198,16 +199,16 @@ impl<R: MessageHandler> MqttConnection<R> {
     pub(crate) async fn open(
         line: &Arc<SharedClient>,
         opening: ConnectOptions<'_>,
-        connector: &mut BrokerConnector,
+        connector: &BrokerConnector,
+        credentials: &Credentials,
         mut receive: R,
     ) -> Result<(Self, ConnAckInfo), DisconnectReason> {
         let began = Instant::now();
-        let way = connector.open().await?;
-        let held = way.stream.hold()?;
+        let (password, authentication) = connector.secret_fields(credentials)?;
+        let stream = connector.open(credentials).await?;
+        let held = stream.hold()?;
         receive.connecting();
         let config = Arc::clone(connector.config());
-        let password = way.keys.password.as_ref();
-        let credentials = config.credentials.as_ref();
         let withheld = config.oversized == Oversized::Withheld || !R::READS;
         let declared = withheld.then_some(config.max_packet_size);
         let connect = Connect {
@@ -216,8 +217,9 @@ impl<R: MessageHandler> MqttConnection<R> {
             keep_alive: u16::try_from(config.keep_alive.as_secs())
                 .unwrap_or(u16::MAX)
                 .max(1),
-            username: credentials.map(|credentials| credentials.username.clone()),
-            password: password.map(|password| password.expose().as_bytes().to_vec()),
+            username: config.login.username.clone(),
+            password,
+            authentication,
             will: opening.status.and_then(StatusPublisher::will),
             session_expiry: opening.session_expiry,
             receive_maximum: config.receive_maximum.get(),
@@ -230,10 +232,11 @@ impl<R: MessageHandler> MqttConnection<R> {
             line: Arc::clone(line),
             receive: Some(receive),
             counters: Arc::clone(connector.counters()),
-            stream: way.stream,
+            stream,
             socket: Some(held),
             pass: connector.pass().clone(),
-            decoder: Decoder::new(config.protocol, declared, config.max_packet_size),
+            decoder: Decoder::new(config.protocol, declared, config.max_packet_size)
+                .expecting_auth(connect.authentication.is_some()),
             input: BytesMut::new(),
             read_capacity: *READ_BUFFER_BYTES.start(),
             events: Vec::new(),

@@ -4,7 +4,6 @@
 
 mod fault;
 pub(crate) mod gate;
-pub(crate) mod keys;
 mod socket;
 mod stream;
 mod tcp_counts;
@@ -13,10 +12,10 @@ mod websocket;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bridge_net::credentials::Credentials;
 use bridge_net::dial::{self, Deadline, DialError, DialTimings, Resolver};
 
 use crate::dial::gate::ConnectionPermit;
-use crate::dial::keys::Keys;
 use crate::stats::Counters;
 use crate::{BrokerAddress, Endpoint, Network};
 
@@ -47,33 +46,29 @@ pub(crate) struct DialOptions {
 /// Opens a stream to a broker. `resolver` looks up its host name.
 pub(crate) async fn connect(
     endpoint: &Endpoint,
-    keys: &Keys,
+    credentials: &Credentials,
     resolver: &Resolver,
     terms: DialOptions,
 ) -> Result<BrokerStream, EndpointError> {
-    open(endpoint, keys, resolver, &terms)
+    open(endpoint, credentials, resolver, &terms)
         .await
         .map_err(|fault| EndpointError::new(endpoint, fault))
 }
 
 async fn open(
     endpoint: &Endpoint,
-    keys: &Keys,
+    credentials: &Credentials,
     resolver: &Resolver,
     terms: &DialOptions,
 ) -> Result<BrokerStream, EndpointFault> {
     let deadline = Deadline::after(terms.within, &terms.steps);
-    let socket = reach(endpoint, keys, resolver, terms, &deadline).await?;
-    let stream = match (&endpoint.tls, &keys.tls) {
-        (None, _) => BrokerStream::plain(socket),
-        (Some(tls), Some(config)) => {
+    let socket = reach(endpoint, credentials, resolver, terms, &deadline).await?;
+    let stream = match &endpoint.tls {
+        None => BrokerStream::plain(socket),
+        Some(tls) => {
             let host = host(&endpoint.place);
-            BrokerStream::encrypted(
-                dial::encrypt(socket, host, tls, config.clone(), &deadline).await?,
-            )
+            BrokerStream::encrypted(dial::encrypt(socket, host, tls, credentials, &deadline).await?)
         }
-        // This cannot happen: the keys were built for the same endpoint.
-        (Some(_), None) => return Err(EndpointFault::NoTlsKeys),
     };
     let Some(websocket) = &endpoint.websocket else {
         return Ok(stream);
@@ -86,7 +81,7 @@ async fn open(
 /// Opens the socket to the broker, through the proxy if there is one.
 async fn reach(
     endpoint: &Endpoint,
-    keys: &Keys,
+    credentials: &Credentials,
     resolver: &Resolver,
     terms: &DialOptions,
     deadline: &Deadline,
@@ -105,7 +100,7 @@ async fn reach(
     match &endpoint.place {
         BrokerAddress::Tcp(address) => {
             let proxy = endpoint.proxy.as_ref();
-            let proxy = proxy.map(|proxy| (proxy, keys.proxy_password.as_ref()));
+            let proxy = proxy.map(|proxy| (proxy, credentials.proxy_password()));
             let fenced = |stream| socket(Io::Tcp(stream));
             Ok(dial::connect(address, proxy, resolver, deadline, fenced).await?)
         }

@@ -21,6 +21,7 @@ use std::time::Duration;
 
 use bridge_core::{Clock, ConnectionLimits, Permit, ReasonCode, SessionExchanges};
 use bridge_mqtt::ConnAck;
+use bridge_net::credentials::Credentials;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use tokio::sync::Semaphore;
@@ -124,7 +125,7 @@ pub(crate) struct ConnectedBroker<'a> {
 pub(crate) enum CloseReason {
     /// The connection can no longer be used.
     Useless(DisconnectReason),
-    /// The session will reconnect to the same broker immediately: to use changed keys or its will, or to
+    /// The session will reconnect to the same broker immediately: to use new credentials or its will, or to
     /// receive again the messages that were left.
     Reconnect,
     /// The session is no longer permitted to connect.
@@ -198,11 +199,11 @@ impl MqttSession {
             let broker = self.connector.endpoint().clone();
             self.line.limiter.attempted();
             let delay = match opened {
-                Ok((connection, connack_info)) => {
+                Ok((connection, connack_info, credentials)) => {
                     self.connector.connected();
                     self.lifecycle.connected(&broker, &connack_info);
                     let (disconnect_reason, facts) = self
-                        .run_connection(&side, connection, connack_info, &cancel)
+                        .run_connection(&side, connection, connack_info, credentials, &cancel)
                         .await;
                     if self.config.is_substitute {
                         return;
@@ -230,8 +231,31 @@ impl MqttSession {
     async fn open<S: SessionRole>(
         &mut self,
         side: &S,
-    ) -> Result<(MqttConnection<S::Receive>, ConnAckInfo), DisconnectReason> {
+    ) -> Result<(MqttConnection<S::Receive>, ConnAckInfo, Arc<Credentials>), DisconnectReason> {
         side.ready().await;
+        self.connector.login().reload().await;
+        let (mut attempts, mut first) = (self.connector.login().attempts().await?, None);
+        loop {
+            let credentials = attempts.current().clone();
+            match self.open_with(side, &credentials).await {
+                Ok((connection, connack_info)) => {
+                    attempts.accepted();
+                    return Ok((connection, connack_info, credentials));
+                }
+                Err(reason) if reason.may_concern_the_login() && attempts.failed(&reason) => {
+                    self.line.limiter.attempted();
+                    first.get_or_insert(reason);
+                }
+                Err(reason) => return Err(first.unwrap_or(reason)),
+            }
+        }
+    }
+
+    async fn open_with<S: SessionRole>(
+        &mut self,
+        side: &S,
+        credentials: &Credentials,
+    ) -> Result<(MqttConnection<S::Receive>, ConnAckInfo), DisconnectReason> {
         self.load_exchanges(<S::Receive>::READS).await;
         let limiter = &self.line.limiter;
         limiter.connect_turn().await;
@@ -248,7 +272,14 @@ impl MqttSession {
             follows,
             status: self.lifecycle.status(),
         };
-        MqttConnection::open(&self.line, opening, &mut self.connector, side.receive()).await
+        MqttConnection::open(
+            &self.line,
+            opening,
+            &self.connector,
+            credentials,
+            side.receive(),
+        )
+        .await
     }
 
     /// Waits until the store has the QoS 2 exchanges of the session, and gives them to the client.
@@ -274,6 +305,7 @@ impl MqttSession {
         side: &S,
         mut connection: MqttConnection<S::Receive>,
         connack_info: ConnAckInfo,
+        credentials: Arc<Credentials>,
         cancel: &CancellationToken,
     ) -> (DisconnectReason, CloseFacts) {
         let ConnAckInfo {
@@ -329,8 +361,8 @@ impl MqttSession {
             let due = async {
                 let renewal = tokio::select! {
                     biased;
-                    cause = connector.reconnect_due() => match cause {
-                        ReconnectCause::Keys => CloseReason::Reconnect,
+                    cause = connector.reconnect_due(line, credentials) => match cause {
+                        ReconnectCause::Credentials => CloseReason::Reconnect,
                         ReconnectCause::FailBack => CloseReason::Closing,
                     },
                     () = StatusPublisher::will_due(status) => CloseReason::Reconnect,

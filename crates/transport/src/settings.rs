@@ -4,6 +4,7 @@ mod binding;
 mod brokers;
 mod identity;
 mod limits;
+mod login;
 mod url;
 mod usage;
 
@@ -14,7 +15,7 @@ use bridge_config::types::{duration, size};
 use bridge_config::{Cursor, Schema};
 use bridge_core::{Envelope, Name, Topic, TopicFilter};
 use bridge_mqtt::Protocol;
-use bridge_net::settings::LoginSettings;
+use bridge_net::credentials::CredentialStore;
 use bridge_transport_kit::{
     BindingTarget, BridgeContext, ConfiguredSession, ConnectionSection, ReverseRoute, RouteContext,
     SessionSection, SourceUse, TransportProvider,
@@ -26,9 +27,10 @@ use self::binding::MqttBindingSection;
 use self::brokers::BrokersSection;
 pub(crate) use self::brokers::broker_key;
 use self::identity::{IdentitySection, whole_seconds};
+use self::login::LoginSection;
 use self::usage::{CheckedSession, TakenNames};
 use crate::config::{
-    Credentials, DeclaredWindow, Network, Oversized, Preset, QosUnavailable, RetainUnavailable,
+    DeclaredWindow, MqttLogin, Network, Oversized, Preset, QosUnavailable, RetainUnavailable,
     SessionConfig, SessionLimits, StatusTopic,
 };
 
@@ -46,7 +48,7 @@ struct MqttSessionSection {
     #[serde(flatten)]
     identity: IdentitySection,
     #[serde(flatten)]
-    login: LoginSettings,
+    login: LoginSection,
     /// A cloud service; its documented limits and settings fill the fields that are left out.
     preset: Option<Preset>,
     /// Limits that the broker enforces but does not announce.
@@ -262,7 +264,6 @@ fn read_session(
     let connect_timeout = fields.connection.connect_timeout;
     let brokers = fields.brokers.check(section, fields.connection);
     let identity = fields.identity.check(section);
-    let login = fields.login.check(section);
     if section.has("status") && section.has("will") {
         section.key("will").error(
             "a connection has only one will, and `status` uses it",
@@ -304,7 +305,8 @@ fn read_session(
         publisher_client_id: identity.publisher_client_id,
         connections: fields.connections,
         kind: identity.kind,
-        credentials: login.map(|(username, password)| Credentials { username, password }),
+        login: MqttLogin::default(),
+        credentials: CredentialStore::default(),
         keep_alive: fields.keep_alive,
         connect_timeout,
         answer_timeout: fields.answer_timeout,
@@ -340,6 +342,7 @@ fn read_session(
             "the session does not set the bridge bit",
         );
     }
+    config.login = fields.login.check(section, &config);
     limits::apply_preset(section, &mut config);
     limits::check(session, &config);
     Some(CheckedSession {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use bridge_core::{Answer, Outage, Timestamp, Verdict};
+use bridge_core::{Answer, Outage, Verdict};
 use bridge_transport_kit::{SessionBytes, SessionStats};
 use parking_lot::Mutex;
 
@@ -53,7 +53,6 @@ macro_rules! counters {
             open_connections: AtomicU64,
             client_id: Mutex<String>,
             outage: Mutex<Option<Outage>>,
-            pub(crate) certificate_expiry: Instant,
             pub(crate) sent_bytes: Counter,
             pub(crate) received_bytes: Counter,
             $(pub(crate) $name: Counter,)+
@@ -116,7 +115,6 @@ macro_rules! counters {
             pub(crate) fn snapshot(&self) -> SessionStats {
                 SessionStats {
                     connected: self.open_connections.load(Ordering::Relaxed) > 0,
-                    certificate_expiry: self.certificate_expiry.get(),
                     bytes: Some(SessionBytes {
                         sent: self.sent_bytes.get(),
                         received: self.received_bytes.get(),
@@ -181,23 +179,6 @@ impl Counter {
 
     pub(crate) fn get(&self) -> u64 {
         self.0.load(Ordering::Relaxed)
-    }
-}
-
-/// An instant that may not be known.
-#[derive(Debug, Default)]
-pub(crate) struct Instant(AtomicU64);
-
-impl Instant {
-    pub(crate) fn set(&self, instant: Option<Timestamp>) {
-        // 0 means unknown.
-        let millis = instant.map_or(0, Timestamp::as_millis);
-        self.0.store(millis, Ordering::Relaxed);
-    }
-
-    fn get(&self) -> Option<Timestamp> {
-        let millis = self.0.load(Ordering::Relaxed);
-        (millis != 0).then(|| Timestamp::from_millis(millis))
     }
 }
 

@@ -16,7 +16,7 @@ use bridge_dlq_admin::client::{JOB_HEADER, REPLICA_HEADER, SUDO_HEADER};
 use bridge_dlq_admin::{AdminSocket, OfflineApi};
 use bridge_net::dial::{DialError, DialTarget, RESOLVING, TcpDialer};
 use bridge_net::http::{HttpConnection, HttpError};
-use bridge_net::keys::{FileContents, Tls, Trust, client_config};
+use bridge_net::keys::{Tls, Trust};
 use bytes::Bytes;
 use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
@@ -496,16 +496,14 @@ fn is_problem(headers: &HeaderMap) -> bool {
 }
 
 /// TLS that trusts the certificates in `ca`, or else those that the operating system trusts.
-pub(crate) fn tls(ca: Option<&Path>) -> anyhow::Result<Tls> {
-    let Some(ca) = ca else {
-        return Ok(Tls::default());
-    };
+pub(crate) fn tls(ca: Option<&Path>, crl: Option<&Path>) -> anyhow::Result<Tls> {
     let tls = Tls {
-        trust: Trust::File(ca.to_owned()),
+        trust: ca.map_or(Trust::System, |ca| Trust::File(ca.to_owned())),
+        revocations: crl.map(Path::to_owned),
         ..Tls::default()
     };
     // A wrong file is reported before any connection is tried.
-    client_config(&tls, &FileContents::read(tls.files()))?;
+    tls.check_trust_files()?;
     Ok(tls)
 }
 

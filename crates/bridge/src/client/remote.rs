@@ -58,12 +58,18 @@ fn client(args: &ConnectionArgs) -> anyhow::Result<ApiConnection> {
         }
     };
     let token = token(args, &place, from_config)?;
-    let tls = match (place.encrypted, &args.ca_file) {
-        (true, ca) => Some(tls(ca.as_deref())?),
-        (false, None) => None,
-        (false, Some(_)) => {
-            let wrong = format!("--ca-file needs https, but {place} is not encrypted");
-            bail!(UsageError(wrong))
+    let tls = match (place.encrypted, &args.ca_file, &args.crl_file) {
+        (true, ca, crl) => Some(tls(ca.as_deref(), crl.as_deref())?),
+        (false, None, None) => None,
+        (false, ca, _) => {
+            let option = if ca.is_some() {
+                "--ca-file"
+            } else {
+                "--crl-file"
+            };
+            bail!(UsageError(format!(
+                "{option} needs https, but {place} is not encrypted"
+            )))
         }
     };
     Ok(ApiConnection::new(place, token, tls, args.timeout))

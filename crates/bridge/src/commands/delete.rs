@@ -39,7 +39,7 @@ pub(crate) struct DeleteArgs {
     #[command(flatten)]
     remote: RemoteArgs,
     /// Change the data folder of the configuration file while no bridge runs
-    #[arg(long, help_heading = HEADING, conflicts_with_all = ["url", "token_file", "ca_file", "detach"])]
+    #[arg(long, help_heading = HEADING, conflicts_with_all = ["url", "token_file", "ca_file", "crl_file", "detach"])]
     offline: bool,
 }
 

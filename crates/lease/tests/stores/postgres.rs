@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use bridge_core::{Clock, Name, SystemClock};
 use bridge_lease::{AcquireError, LeaseStore, LeaseStoreError, PostgresLease, RenewError};
-use bridge_net::keys::ClientCertificate;
-use bridge_postgres::{DatabasePassword, PostgresSettings};
+use bridge_net::keys::{ClientCertificate, Password, Secret};
+use bridge_postgres::PostgresSettings;
 use bridge_testkit::{CertificateAuthority, CertifiedKeyFiles, Postgres, wait_for};
 
 use super::contract::{self, LONG, LeaseBackend, LeaseCandidate, clock, requirements};
@@ -28,7 +28,7 @@ impl<'a> PostgresBackend<'a> {
     }
 
     fn settings(&self) -> PostgresSettings {
-        let password = DatabasePassword::File(self.server.password_file());
+        let password = Password::File(self.server.password_file());
         PostgresSettings::parse(&self.url)
             .unwrap()
             .with_password(password)
@@ -426,7 +426,7 @@ async fn a_silent_host_uses_only_its_share_of_the_timeout_and_a_read_only_host_i
         Postgres::DATABASE
     );
     let settings = PostgresSettings::parse(&url).unwrap();
-    let settings = settings.with_password(DatabasePassword::File(server.password_file()));
+    let settings = settings.with_password(Password::File(server.password_file()));
     let mut a = with(settings);
     a.claim.ttl = Duration::from_secs(30);
     let asked = Instant::now();
@@ -438,7 +438,7 @@ async fn a_silent_host_uses_only_its_share_of_the_timeout_and_a_read_only_host_i
         .sql("ALTER DATABASE bridge SET default_transaction_read_only = on")
         .await;
     let settings = PostgresSettings::parse(&server.url()).unwrap();
-    let settings = settings.with_password(DatabasePassword::File(server.password_file()));
+    let settings = settings.with_password(Password::File(server.password_file()));
     let failure = store_failure(with(settings).acquire().await.unwrap_err());
     assert!(failure.to_string().contains("writ"), "{failure}");
 }
@@ -455,7 +455,7 @@ async fn an_attempt_that_was_given_up_at_a_silent_host_is_made_anew_at_the_next(
         Postgres::DATABASE
     );
     let settings = PostgresSettings::parse(&url).unwrap();
-    let settings = settings.with_password(DatabasePassword::File(server.password_file()));
+    let settings = settings.with_password(Password::File(server.password_file()));
     let mut a = with(settings);
     // The silent host then has a share that is longer than this test waits.
     a.claim.ttl = Duration::from_secs(300);
@@ -472,7 +472,7 @@ async fn the_password_is_read_for_each_connection_and_a_wrong_one_is_said_but_no
     let file = folder.path().join("password");
     fs::write(&file, "wr0ng-s3cr3t\n").unwrap();
     let settings = PostgresSettings::parse(&server.url()).unwrap();
-    let a = with(settings.with_password(DatabasePassword::File(file.clone())));
+    let a = with(settings.with_password(Password::File(file.clone())));
     let failure = store_failure(a.acquire().await.unwrap_err());
     assert!(
         matches!(failure, LeaseStoreError::Unusable { .. }),
@@ -500,7 +500,7 @@ async fn with_tls_the_server_has_to_be_the_one_that_the_url_names() {
     let settings = |url: &str, authority: &CertificateAuthority| {
         PostgresSettings::parse(url)
             .unwrap()
-            .with_password(DatabasePassword::Text(Postgres::PASSWORD.to_owned()))
+            .with_password(Password::Text(Secret::new(Postgres::PASSWORD.to_owned())))
             .with_ca_file(authority.certificate())
     };
     let token = with(settings(&url, &authority)).acquire().await.unwrap();
@@ -528,7 +528,7 @@ async fn a_server_without_tls_never_gets_the_password_of_a_url_that_asks_for_it(
     let server = Postgres::start().await;
     let url = format!("{}?sslmode=require", server.url());
     let settings = PostgresSettings::parse(&url).unwrap();
-    let password = DatabasePassword::Text(Postgres::PASSWORD.to_owned());
+    let password = Password::Text(Secret::new(Postgres::PASSWORD.to_owned()));
     let clock = Arc::new(SystemClock::new());
     let store = PostgresLease::new(settings.with_password(password), clock);
     let claim = LeaseCandidate::for_long(&PostgresBackend::of(&server), "plant-7").claim;
@@ -547,7 +547,7 @@ async fn a_client_certificate_is_shown_and_the_login_is_bound_to_the_tls_channel
     let url = server.url().replace("127.0.0.1", "localhost");
     let settings = PostgresSettings::parse(&format!("{url}?channel_binding=require"))
         .unwrap()
-        .with_password(DatabasePassword::File(server.password_file()))
+        .with_password(Password::File(server.password_file()))
         .with_ca_file(authority.certificate());
     let failure = store_failure(with(settings.clone()).acquire().await.unwrap_err());
     assert!(

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use async_rs::util::RuntimeParts;
 use async_rs::{Runtime, Tokio};
+use bridge_transport_kit::credentials::{Credentials, Login};
 use bridge_transport_kit::{IdleTimeout, LinkFault, Url};
 use futures_util::{Stream, StreamExt as _};
 
@@ -19,15 +20,22 @@ use tokio::time::timeout;
 use tokio_util::compat::TokioAsyncReadCompatExt as _;
 use tokio_util::task::AbortOnDropHandle;
 
+use crate::frames::FrameRepair;
 use crate::stream::{LastRead, LimitedStream, ReadBudget, SessionReactor};
 use crate::{AmqpSettings, MAX_NAME};
 
 /// How soon the session looks again whether an alarm has ended. That costs the server nothing.
 const ALARM_PAUSE: Duration = Duration::from_secs(1);
 
+/// How long the answer to a new secret is waited for.
+const UPDATE_WAIT: Duration = Duration::from_secs(1);
+/// RabbitMQ keeps a connection whose token has expired, and refuses each message with these words. Its code is
+/// that of a forbidden routing key, but the fault is one of the login (I35).
+const TOKEN_EXPIRED: &str = "token has expired";
+
 pub(crate) struct AmqpConnection {
     pub(crate) settings: Arc<AmqpSettings>,
-    pub(crate) connection: Connection,
+    pub(crate) connection: Arc<Connection>,
     pub(crate) read_budget: Arc<ReadBudget>,
     last_read: LastRead,
     /// Why the connection cannot be used at present.
@@ -43,17 +51,40 @@ pub(crate) struct ChannelClose {
 }
 
 impl AmqpConnection {
-    pub(crate) async fn open(settings: &Arc<AmqpSettings>) -> Result<Self, LinkFault> {
-        let connecting = settings.connect_to_any(|url| Self::open_at(settings.clone(), url));
-        connecting.await
+    /// The server may send messages of up to `max_message_size` bytes.
+    pub(crate) async fn open(
+        settings: &Arc<AmqpSettings>,
+        max_message_size: usize,
+    ) -> Result<Self, LinkFault> {
+        let login = &settings.login(settings.options.login.secret());
+        let attempt = |credentials: Arc<Credentials>| {
+            let open_at = move |url| {
+                Self::open_at(
+                    settings.clone(),
+                    url,
+                    login,
+                    credentials.clone(),
+                    max_message_size,
+                )
+            };
+            settings.connect_to_any(open_at)
+        };
+        login.log_in(attempt).await
     }
 
-    async fn open_at(settings: Arc<AmqpSettings>, url: &Url) -> Result<Self, LinkFault> {
-        let uri = uri(&settings, url).await?;
-        let stream = settings.dial_at(&url.address).await?;
+    async fn open_at(
+        settings: Arc<AmqpSettings>,
+        url: &Url,
+        login: &Login,
+        credentials: Arc<Credentials>,
+        max_message_size: usize,
+    ) -> Result<Self, LinkFault> {
+        let (uri, accepted) = (uri(&settings, url, &credentials), login.watch_accepted());
+        let stream = settings.dial_at(&url.address, login, &credentials).await?;
         let read_budget = Arc::new(ReadBudget::new());
         let last_read = Arc::new(Mutex::new(Instant::now()));
-        let stream = LimitedStream::new(stream, read_budget.clone(), last_read.clone());
+        let frames = FrameRepair::new(max_message_size);
+        let stream = LimitedStream::new(stream, frames, read_budget.clone(), last_read.clone());
         let stream = Mutex::new(Some(stream.compat()));
         let once = async move |_, _| {
             let stream = stream.lock().take().map(AsyncTcpStream::Plain);
@@ -71,7 +102,15 @@ impl AmqpConnection {
             )),
         })?;
         let (report, fault) = watch::channel(None);
-        let events = tokio::spawn(follow(connection.events_listener(), report));
+        let (events, connection) = (connection.events_listener(), Arc::new(connection));
+        let renewal = renew_secret(connection.clone(), credentials, accepted);
+        let events = tokio::spawn(async move {
+            tokio::select! {
+                biased;
+                () = follow(events, &report) => {}
+                fault = renewal => drop(report.send_replace(Some(fault))),
+            }
+        });
         Ok(Self {
             settings,
             connection,
@@ -160,6 +199,7 @@ impl ChannelClose {
     pub(crate) fn of(error: &lapin::Error) -> Result<Self, LinkFault> {
         if let ErrorKind::ProtocolError(reply) = error.kind()
             && let AMQPErrorKind::Soft(code) = reply.kind()
+            && !reply.get_message().as_str().contains(TOKEN_EXPIRED)
         {
             return Ok(Self {
                 code: code.clone(),
@@ -179,27 +219,52 @@ pub(crate) fn vhost(url: &Url) -> Option<String> {
 }
 
 /// The login and the virtual host. `lapin` does not use the address.
-async fn uri(settings: &AmqpSettings, url: &Url) -> Result<AMQPUri, LinkFault> {
+fn uri(settings: &AmqpSettings, url: &Url, credentials: &Credentials) -> AMQPUri {
     let mut uri = AMQPUri {
         vhost: vhost(url).unwrap_or_default(),
         ..AMQPUri::default()
     };
     // A connection that is silent for two such times counts as lost.
     uri.query.heartbeat = u16::try_from(settings.answer_timeout.as_secs().clamp(10, 120) / 2).ok();
-    let login = &settings.options.login;
-    if let Some(username) = &login.username {
-        let password = settings.secret(login.password()).await?;
-        uri.authority.userinfo.username.clone_from(username);
+    let (username, secret) = (settings.options.login.username(), credentials.secret());
+    // RabbitMQ ignores the user name beside a token.
+    if username.is_some() || secret.is_some() {
+        (username.unwrap_or_default()).clone_into(&mut uri.authority.userinfo.username);
         uri.authority.userinfo.password =
-            password.map_or_else(String::new, |it| it.expose().to_owned());
-    } else if (settings.tls.as_ref()).is_some_and(|tls| tls.client.is_some()) {
+            secret.map_or_else(String::new, |it| it.expose().to_owned());
+    } else if credentials.certificate().is_some() {
         uri.query.auth_mechanism = Some(SASLMechanism::External);
     }
-    Ok(uri)
+    uri
+}
+
+/// Gives the open connection each new secret that another login has shown to work. A wrong one would end the
+/// connection. Returns when the token has expired, or when the server refuses the secret.
+async fn renew_secret(
+    connection: Arc<Connection>,
+    mut in_use: Arc<Credentials>,
+    mut accepted: watch::Receiver<Option<Arc<Credentials>>>,
+) -> LinkFault {
+    loop {
+        let next = tokio::select! {
+            biased;
+            Ok(()) = accepted.changed() => accepted.borrow().clone(),
+            () = in_use.expired() => return LinkFault::unavailable("the token has expired, and there is no new one"),
+        };
+        let Some(next) = next else { continue };
+        if let Some(secret) = next.secret().filter(|it| Some(*it) != in_use.secret()) {
+            let updating = connection.update_secret(secret.expose().into(), "renewed".into());
+            // While the memory is full or the server has an alarm, the answer does not come.
+            if let Ok(Err(error)) = timeout(UPDATE_WAIT, updating).await {
+                return LinkFault::Unavailable(describe(&error));
+            }
+        }
+        in_use = next;
+    }
 }
 
 /// Reports alarms, and ends with the connection.
-async fn follow(events: impl Stream<Item = Event>, report: watch::Sender<Option<LinkFault>>) {
+async fn follow(events: impl Stream<Item = Event>, report: &watch::Sender<Option<LinkFault>>) {
     let mut events = std::pin::pin!(events);
     while let Some(event) = events.next().await {
         match event {

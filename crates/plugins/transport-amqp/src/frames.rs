@@ -9,6 +9,7 @@ use lapin::types::parsing::parse_field_table;
 
 use crate::MAX_NAME;
 
+pub(crate) const MESSAGE_TOO_LARGE: &str = "which is more than `max_message_size`";
 const METHOD: u8 = 1;
 const HEADER: u8 = 2;
 /// The type, the channel and the size of a frame (AMQP 0-9-1 §4.2.3).
@@ -20,12 +21,23 @@ const UNREADABLE: &str = "amqp-unreadable-headers";
 const UNREADABLE_BYTES: usize = 4 << 10;
 
 /// Takes the bytes of a server in any pieces.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct FrameRepair {
+    /// `lapin` collects a message of any size (I34).
+    max_message_size: usize,
     /// The beginning of a frame.
     incomplete: Vec<u8>,
     /// The missing bytes of a frame that needs no repair. They are passed on as they come.
     unchanged: usize,
+}
+
+/// What `lapin` must not read.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum TooLarge {
+    #[error("a message has {0} bytes, {MESSAGE_TOO_LARGE}")]
+    Message(u64),
+    #[error("the server has sent a frame of {0} bytes")]
+    Frame(usize),
 }
 
 #[derive(Clone, Copy)]
@@ -36,7 +48,15 @@ enum Field {
 }
 
 impl FrameRepair {
-    pub(crate) fn push(&mut self, mut input: &[u8], output: &mut BytesMut) {
+    pub(crate) const fn new(max_message_size: usize) -> Self {
+        Self {
+            max_message_size,
+            incomplete: Vec::new(),
+            unchanged: 0,
+        }
+    }
+
+    pub(crate) fn push(&mut self, mut input: &[u8], output: &mut BytesMut) -> Result<(), TooLarge> {
         while !input.is_empty() {
             let missing = match self.unchanged {
                 0 => frame_length(&self.incomplete) - self.incomplete.len(),
@@ -52,6 +72,14 @@ impl FrameRepair {
             self.incomplete.extend_from_slice(part);
             let (frame, length) = (&self.incomplete, frame_length(&self.incomplete));
             let has_texts = matches!(frame.first(), Some(&(METHOD | HEADER)));
+            // An answer with the version of another protocol is no frame, and `lapin` reports it.
+            if length > MAX_FRAME_BYTES + self.max_message_size && !frame.starts_with(b"AMQP") {
+                return Err(TooLarge::Frame(length));
+            }
+            if let Some(size) = body_size(frame).filter(|size| *size > self.max_message_size as u64)
+            {
+                return Err(TooLarge::Message(size));
+            }
             if frame.len() == length {
                 output.extend_from_slice(repair(frame).as_ref().unwrap_or(frame));
             } else if frame.len() == HEAD_BYTES && (!has_texts || length > MAX_FRAME_BYTES) {
@@ -62,7 +90,14 @@ impl FrameRepair {
             }
             self.incomplete.clear();
         }
+        Ok(())
     }
+}
+
+/// The size of the message whose header begins with `frame` (AMQP 0-9-1 §4.2.6.1).
+fn body_size(frame: &[u8]) -> Option<u64> {
+    let size = frame.strip_prefix(&[HEADER])?.get(HEAD_BYTES + 3..)?;
+    Some(u64::from_be_bytes(*size.first_chunk()?))
 }
 
 /// The length of the frame that begins with `bytes`; of its head, if that is incomplete.
@@ -165,10 +200,10 @@ mod tests {
     }
 
     fn repaired(input: &[u8], piece: usize) -> BytesMut {
-        let (mut repair, mut output) = (FrameRepair::default(), BytesMut::new());
+        let (mut repair, mut output) = (FrameRepair::new(1 << 20), BytesMut::new());
         input
             .chunks(piece)
-            .for_each(|it| repair.push(it, &mut output));
+            .for_each(|it| repair.push(it, &mut output).unwrap());
         output
     }
 

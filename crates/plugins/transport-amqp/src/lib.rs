@@ -17,8 +17,8 @@ use std::sync::Arc;
 use bridge_config::Cursor;
 use bridge_core::{BoxFuture, Envelope, Template, TopicFilter};
 use bridge_transport_kit::{
-    Batching, Description, LinkFault, LoginSettings, Receiver, Roles, RouteContext, Sender,
-    Transport, Url, UrlScheme,
+    Batching, Description, LinkFault, LoginSettings, MessageSizeLimit, Receiver, Roles,
+    RouteContext, Sender, Transport, Url, UrlScheme,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -58,6 +58,8 @@ type AmqpSettings = bridge_transport_kit::SessionSettings<AmqpOptions>;
 pub struct AmqpOptions {
     #[serde(flatten)]
     login: LoginSettings,
+    #[serde(flatten)]
+    limit: MessageSizeLimit,
 }
 
 /// The fields of a binding that sends to RabbitMQ.

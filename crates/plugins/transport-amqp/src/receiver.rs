@@ -20,11 +20,14 @@ use lapin::{Channel, Consumer};
 use tokio::time::{sleep, sleep_until};
 
 use crate::connection::{AmqpConnection, ChannelClose};
+use crate::frames::MESSAGE_TOO_LARGE;
 use crate::stream::ReadBudget;
 use crate::{AmqpSettings, properties};
 
 /// The time between two attempts to consume a queue.
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
+/// The pause after a message that is too large. A quorum queue drops its messages after 20 lost connections.
+const TOO_LARGE_PAUSE: Duration = Duration::from_hours(1);
 /// While the memory is full, this many bytes are read each second. `lapin` would take a silent
 /// connection for a lost one (I28).
 const TRICKLE_BYTES: usize = 1_024;
@@ -66,6 +69,10 @@ impl AmqpReceiver {
         }
     }
 
+    async fn open(&self) -> Result<AmqpConnection, LinkFault> {
+        AmqpConnection::open(&self.settings, self.settings.options.limit.max_message_size).await
+    }
+
     async fn receive(&mut self, inbox: &SourceInbox) -> Result<(), LinkFault> {
         if let Some(time) = self.not_before.take() {
             tokio::select! {
@@ -73,10 +80,16 @@ impl AmqpReceiver {
                 () = inbox.closed() => return Ok(()),
             }
         }
-        let amqp = AmqpConnection::open(&self.settings).await?;
+        let amqp = self.open().await?;
         let Err(fault) = self.read_queues(&amqp, inbox).await else {
             return Ok(());
         };
+        if fault.to_string().contains(MESSAGE_TOO_LARGE) {
+            self.not_before = Some(Instant::now() + TOO_LARGE_PAUSE);
+            return Err(LinkFault::unavailable(format!(
+                "{fault}; raise that setting, or take the message out of its queue; the bridge connects again in an hour, or when the setting changes"
+            )));
+        }
         self.not_before = amqp.server_timeout();
         if self.not_before.is_none() {
             return Err(fault);
@@ -115,7 +128,7 @@ impl AmqpReceiver {
     /// Asks for a consumer that every type of queue refuses, so that no message is taken. RabbitMQ first checks
     /// the right to read, and then names the type.
     async fn refused(&self) -> Result<RefusedFilters, LinkFault> {
-        let (amqp, mut refused) = (AmqpConnection::open(&self.settings).await?, Vec::new());
+        let (amqp, mut refused) = (self.open().await?, Vec::new());
         for QueueReader { filter, .. } in &self.queues {
             let channel = amqp.channel().await?;
             // A server without streams accepts the consumer. It gets one message, and gives it back.

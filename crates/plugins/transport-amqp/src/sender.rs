@@ -28,6 +28,8 @@ use crate::{AmqpBinding, AmqpSettings, MESSAGE_ID, properties};
 const RECENT: Duration = Duration::from_mins(1);
 /// At this number, the confirmed classes of an exchange are forgotten.
 const MAX_CLASSES: usize = 50_000;
+/// The largest message that the bridge can have.
+const LARGEST_RETURN: usize = 256 << 20;
 const NACK: &str = "basic.nack: a queue is full (`overflow: reject-publish`), or is not running";
 
 pub(crate) struct AmqpSender {
@@ -55,7 +57,8 @@ struct ExchangeHistory {
 impl AmqpSender {
     pub(crate) async fn connect(settings: Arc<AmqpSettings>) -> Result<Self, LinkFault> {
         Ok(Self {
-            amqp: AmqpConnection::open(&settings).await?,
+            // A message that no queue gets comes back, whatever its size.
+            amqp: AmqpConnection::open(&settings, LARGEST_RETURN).await?,
             idle: Mutex::default(),
             interrupted: tokio::sync::Mutex::default(),
             rounds: Rounds::default(),

@@ -68,6 +68,7 @@ impl ReadBudget {
 impl LimitedStream {
     pub(crate) fn new(
         stream: MaybeTlsStream,
+        frames: FrameRepair,
         budget: Arc<ReadBudget>,
         last_read: LastRead,
     ) -> Self {
@@ -75,7 +76,7 @@ impl LimitedStream {
             stream,
             budget,
             last_read,
-            frames: FrameRepair::default(),
+            frames,
             ready: BytesMut::new(),
         }
     }
@@ -108,7 +109,9 @@ impl AsyncRead for LimitedStream {
             if part.filled().is_empty() {
                 break;
             }
-            frames.push(part.filled(), ready);
+            frames
+                .push(part.filled(), ready)
+                .map_err(io::Error::other)?;
             if allowed != ReadBudget::UNLIMITED {
                 // This fails if there is a new budget, which then stays.
                 let (left, order) = (allowed - part.filled().len(), Ordering::SeqCst);

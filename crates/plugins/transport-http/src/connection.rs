@@ -1,8 +1,9 @@
 //! A connection to a destination, with the timeouts of its session.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_net::dial::DialTarget;
+use bridge_net::credentials::{Credentials, Login};
 use bridge_net::http::{HttpConnection, read_body};
 use bridge_transport_kit::LinkFault;
 use bytes::Bytes;
@@ -18,6 +19,7 @@ const LONGEST_IDLE: Duration = Duration::from_secs(30);
 
 pub(crate) struct PooledConnection {
     connection: HttpConnection,
+    credentials: Arc<Credentials>,
     /// When the latest response was read to its end.
     idle_since: Option<Instant>,
 }
@@ -25,10 +27,15 @@ pub(crate) struct PooledConnection {
 impl PooledConnection {
     pub(crate) async fn open(
         settings: &HttpSettings,
-        target: DialTarget<'_>,
+        login: &Login,
+        credentials: &Arc<Credentials>,
     ) -> Result<Self, LinkFault> {
+        let stream = settings
+            .dial_at(&settings.url.address, login, credentials)
+            .await?;
         Ok(Self {
-            connection: HttpConnection::open(&settings.dialer, target).await?,
+            connection: HttpConnection::to(settings.dial_target(), stream).await?,
+            credentials: credentials.clone(),
             idle_since: None,
         })
     }
@@ -39,6 +46,11 @@ impl PooledConnection {
             && self
                 .idle_since
                 .is_some_and(|since| since.elapsed() < LONGEST_IDLE)
+    }
+
+    /// Whether the connection has the client certificate of `credentials`, and trusts what they trust.
+    pub(crate) fn fits(&self, credentials: &Credentials) -> bool {
+        self.credentials.has_same_connection(credentials)
     }
 
     /// Whether the body of the latest response was read to its end.

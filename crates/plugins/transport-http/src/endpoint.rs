@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use bridge_core::{FilterTrie, Message, Topic, TopicFilter};
 use bridge_net::http::{ConnectionSlot, RequestBody, Throttle};
+use bridge_transport_kit::credentials::SecretSource;
 use bridge_transport_kit::{SettleState, SourceInbox, headers};
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full};
@@ -29,9 +30,9 @@ use tracing::warn;
 use crate::encoding::ContentCoding;
 use crate::headers::is_of_the_message;
 use crate::idempotency::{KeyedRequest, KnownKeys};
-use crate::login::Authorization;
+use crate::login::{ExpectedSecret, authorization};
 use crate::settings::HttpSettings;
-use crate::signature::{HmacKey, SignatureError, SignatureSettings};
+use crate::signature::{SignatureError, SignatureSettings};
 
 /// The memory for bodies on their way into the inbox has this many parts.
 const BODY_PARTS: u32 = 4_096;
@@ -73,8 +74,8 @@ pub(crate) struct HttpEndpoint {
     settings: Arc<HttpSettings>,
     filters: FilterTrie<()>,
     inbox: SourceInbox,
-    authorization: Authorization,
-    hmac_key: HmacKey,
+    login_secret: ExpectedSecret,
+    signature_secret: ExpectedSecret,
     throttle: Throttle,
     started: Instant,
     has_logged_origin: AtomicBool,
@@ -97,8 +98,8 @@ impl HttpEndpoint {
             settings,
             filters: filters.iter().map(|filter| (filter, ())).collect(),
             inbox,
-            authorization: Authorization::default(),
-            hmac_key: HmacKey::default(),
+            login_secret: ExpectedSecret::default(),
+            signature_secret: ExpectedSecret::default(),
             throttle: Throttle::default(),
             started: Instant::now(),
             has_logged_origin: AtomicBool::new(false),
@@ -141,7 +142,7 @@ impl HttpEndpoint {
             StatusCode::SERVICE_UNAVAILABLE => response.header(RETRY_AFTER, 5),
             StatusCode::UNSUPPORTED_MEDIA_TYPE => response.header(ACCEPT_ENCODING, "gzip, deflate"),
             StatusCode::METHOD_NOT_ALLOWED => response.header(ALLOW, "POST, PUT"),
-            StatusCode::UNAUTHORIZED if self.settings.options.login.username.is_some() => {
+            StatusCode::UNAUTHORIZED if self.settings.options.login.username().is_some() => {
                 response.header(WWW_AUTHENTICATE, "Basic realm=\"bridge\"")
             }
             StatusCode::UNAUTHORIZED => response.header(WWW_AUTHENTICATE, "Bearer"),
@@ -256,7 +257,13 @@ impl HttpEndpoint {
         body: &[u8],
         peer: IpAddr,
     ) -> Result<(), Declined> {
-        let key = self.hmac_key.get(signature).await.map_err(|_| NO_SECRET)?;
+        let secret = self
+            .signature_secret
+            .get(&signature.secret().ok_or(NO_SECRET)?)
+            .await;
+        let key = signature
+            .usable_key(&secret.map_err(|_| NO_SECRET)?)
+            .map_err(|_| NO_SECRET)?;
         let verified = signature.verify(&key, &head.headers, body, Timestamp::now());
         let (wrong, detail) = match verified {
             Err(SignatureError::Missing) => (
@@ -280,10 +287,19 @@ impl HttpEndpoint {
 
     /// Returns whether the client has logged in: false if the session needs no login.
     async fn check_login(&self, head: &Parts, peer: IpAddr) -> Result<bool, Declined> {
-        let expected = self.authorization.expected(&self.settings).await;
-        let Some(expected) = expected.map_err(|_| NO_SECRET)? else {
+        let options = &self.settings.options;
+        let Some(SecretSource::Given(password)) = options.secret() else {
             return Ok(false);
         };
+        let secret = self
+            .login_secret
+            .get(&password)
+            .await
+            .map_err(|_| NO_SECRET)?;
+        let expected = authorization(options, Some(&secret))
+            .ok()
+            .flatten()
+            .ok_or(NO_SECRET)?;
         // The name of the scheme may be in upper or lower case (RFC 9110 §11.1).
         let [expected, given] = [Some(&expected), head.headers.get(AUTHORIZATION)]
             .map(|value| std::str::from_utf8(value?.as_bytes()).ok()?.split_once(' '));

@@ -5,7 +5,7 @@
 //! | the fields and their checks | `settings` |
 //! | how a message becomes a request | `request`, `body` |
 //! | what a response means for the message | `response`, `on_body` |
-//! | basic, bearer and OAuth 2 | `login` |
+//! | basic and bearer | `login` |
 //! | HMAC signatures, in both directions | `signature` |
 //! | sending, and requests without an answer | `sender`, `connection` |
 //! | receiving | `listener`, `endpoint` |
@@ -21,7 +21,6 @@ mod key_log;
 mod listener;
 mod login;
 mod on_body;
-mod renewal;
 mod request;
 mod response;
 mod secrets;
@@ -144,6 +143,10 @@ impl Transport for Http {
         settings: Arc<HttpSettings>,
     ) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>> {
         Box::pin(async { Ok(Box::new(sender::HttpSender::connect(settings).await?) as _) })
+    }
+
+    fn try_login(&self, _: Arc<HttpSettings>) -> Option<BoxFuture<'_, Result<(), LinkFault>>> {
+        None
     }
 
     fn receiver(

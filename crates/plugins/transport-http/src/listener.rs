@@ -14,13 +14,12 @@ use tokio::sync::mpsc;
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
-use tracing::warn;
+use tracing::{error, warn};
 
 use crate::endpoint::{HttpEndpoint, SaveRequest};
 use crate::idempotency::KnownKeys;
 use crate::key_log::KeyLog;
 use crate::settings::HttpSettings;
-use crate::signature::HmacKey;
 
 const LIMITS: ServerLimits = ServerLimits {
     // Further connections wait, so that the journal and the other sessions can still open files.
@@ -65,10 +64,16 @@ impl HttpListener {
     async fn renew(&self, certificate: Option<Arc<ServerCertificate>>) {
         while let Some(certificate) = certificate.clone() {
             sleep(RELOAD_INTERVAL).await;
-            if let Ok(Reload::Unusable(error)) = spawn_blocking(move || certificate.reload()).await
-            {
-                let session = &self.settings.name;
-                warn!(event = "session_keys_not_renewed", %session, %error, "the old certificate stays in use");
+            let reload = move || (certificate.reload(), certificate.refuses_everybody());
+            let session = &self.settings.name;
+            match spawn_blocking(reload).await {
+                Ok((Reload::Unusable(error), true)) => {
+                    error!(event = "source_refuses_everybody", %session, %error, "the source refuses every client until `ca_file` and `crl_file` can be used again");
+                }
+                Ok((Reload::Unusable(error), false)) => {
+                    warn!(event = "session_keys_not_renewed", %session, %error, "the old certificate stays in use");
+                }
+                _ => {}
             }
         }
         std::future::pending::<()>().await;
@@ -171,8 +176,10 @@ impl Receiver for HttpListener {
     fn probe(&mut self) -> BoxFuture<'_, Result<RefusedFilters, LinkFault>> {
         Box::pin(async {
             self.certificate().await?;
-            if let Some(signature) = &self.settings.options.signature {
-                HmacKey::default().get(signature).await?;
+            if let Some(signature) = &self.settings.options.signature
+                && let Some(secret) = signature.secret()
+            {
+                signature.usable_key(&secret.read().await?)?;
             }
             match self.bind().await {
                 // The running bridge may have the port.

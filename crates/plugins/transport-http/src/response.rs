@@ -18,6 +18,7 @@ use crate::settings::{HttpBinding, StatusMeaning};
 pub(crate) type HideSecrets<'a> = &'a dyn Fn(&str) -> String;
 
 /// What a response says about the messages of its request.
+#[derive(Debug)]
 pub(crate) enum RequestAnswer {
     /// One answer for the request as a whole.
     Whole(Answer),

@@ -3,55 +3,96 @@
 use std::sync::Arc;
 
 use bridge_core::{Answer, BoxFuture, Outgoing, Refusal};
+use bridge_transport_kit::credentials::{CredentialSource, Credentials, Login, LoginError};
+use bridge_transport_kit::keys::KeyError;
 use bridge_transport_kit::{BatchParts, BatchSlot, LinkFault, Sender};
 use bytes::Bytes;
 use hyper::header::{AUTHORIZATION, HeaderValue};
 use hyper::{Method, StatusCode};
 use jiff::Timestamp;
 use parking_lot::{Mutex, MutexGuard};
-use tokio::time::Instant;
 
 use crate::connection::PooledConnection;
-use crate::login::Authorization;
+use crate::login::authorization;
 use crate::on_body::RequestContent;
-use crate::renewal::READ_AGAIN;
 use crate::response::RequestAnswer;
 use crate::settings::HttpSettings;
-use crate::signature::HmacKey;
 use crate::{body, on_body, request, response, secrets};
 
 pub(crate) struct HttpSender {
     settings: Arc<HttpSettings>,
-    authorization: Authorization,
-    hmac_key: HmacKey,
-    /// When a new token last got a 401. For a while, further ones are no reason to renew it.
-    new_token_refused_at: Mutex<Option<Instant>>,
+    login: Login,
+    /// The secret of the signature. It is renewed, and falls back, like a password.
+    signing: Login,
     idle: Mutex<Vec<PooledConnection>>,
     /// Each request with a message has a clone while it waits for its response.
     running: Arc<()>,
 }
 
+/// A request that does not show that its credentials are accepted.
+#[derive(Debug, thiserror::Error)]
+enum Unaccepted {
+    /// The answer for the messages, with the status if there was a response.
+    #[error("HTTP {}", .1.unwrap_or_default())]
+    Answer(RequestAnswer, Option<StatusCode>),
+    /// The connection has failed.
+    #[error(transparent)]
+    Fault(#[from] LinkFault),
+    /// There are no usable credentials.
+    #[error(transparent)]
+    Keys(#[from] KeyError),
+}
+
+impl LoginError for Unaccepted {
+    /// Many servers answer a wrong key with 403.
+    fn may_be_refusal(&self) -> bool {
+        match self {
+            Self::Answer(_, status) => matches!(
+                *status,
+                Some(StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN)
+            ),
+            Self::Fault(fault) => fault.may_be_refusal(),
+            Self::Keys(_) => false,
+        }
+    }
+}
+
 impl HttpSender {
     /// Checks that the server accepts connections, and gets a token.
     pub(crate) async fn connect(settings: Arc<HttpSettings>) -> Result<Self, LinkFault> {
+        let signature = settings.options.signature.as_ref();
+        let signing = CredentialSource {
+            secret: signature.and_then(|it| Some(it.secret()?.into())),
+            ..CredentialSource::default()
+        };
         let sender = Self {
-            settings,
-            authorization: Authorization::default(),
-            hmac_key: HmacKey::default(),
-            new_token_refused_at: Mutex::default(),
+            login: settings.login(settings.options.secret()),
+            signing: settings.credentials.login("signature", signing),
+            settings: settings.clone(),
             idle: Mutex::default(),
             running: Arc::default(),
         };
-        sender.open().await?;
-        sender.authorization.get(&sender.settings, None).await?;
-        if let Some(signature) = &sender.settings.options.signature {
-            sender.hmac_key.get(signature).await?;
+        sender.open_any().await?;
+        if let Some((signature, secret)) = signature.zip(sender.signing.current().await?.secret()) {
+            signature.usable_key(secret)?;
         }
         Ok(sender)
     }
 
-    async fn open(&self) -> Result<PooledConnection, LinkFault> {
-        PooledConnection::open(&self.settings, self.settings.dial_target()).await
+    async fn open(&self, credentials: &Arc<Credentials>) -> Result<PooledConnection, LinkFault> {
+        PooledConnection::open(&self.settings, &self.login, credentials).await
+    }
+
+    /// Opens a connection with the first credentials that get one. That does not show that they are accepted.
+    async fn open_any(&self) -> Result<PooledConnection, LinkFault> {
+        self.login.reload().await;
+        let mut attempts = self.login.attempts().await?;
+        loop {
+            match self.open(attempts.current()).await {
+                Err(fault) if attempts.failed(&fault) => {}
+                opened => return opened,
+            }
+        }
     }
 
     fn idle(&self) -> MutexGuard<'_, Vec<PooledConnection>> {
@@ -67,51 +108,65 @@ impl HttpSender {
         outgoing: &Outgoing,
         content: RequestContent,
     ) -> Result<RequestAnswer, LinkFault> {
-        let login = self.authorization.get(&self.settings, None).await?;
-        let (answer, unauthorized) = self.attempt(outgoing, content, login.clone()).await?;
-        let refused_at = || self.new_token_refused_at.lock();
-        if !unauthorized || refused_at().is_some_and(|at| at.elapsed() < READ_AGAIN) {
-            return Ok(answer);
+        let used = Mutex::new(Vec::new());
+        let with_each = || {
+            self.login.with_fallback(|credentials| {
+                used.lock().push(credentials.clone());
+                self.signing.with_fallback(move |signing| {
+                    self.attempt(outgoing, content, credentials.clone(), signing)
+                })
+            })
+        };
+        let mut result = with_each().await;
+        if let Err(Unaccepted::Answer(_, Some(StatusCode::UNAUTHORIZED))) = result {
+            let renewed = self.login.current().await?;
+            if !used.lock().contains(&renewed) {
+                result = with_each().await;
+            }
         }
-        let renewed = self
-            .authorization
-            .get(&self.settings, login.as_ref())
-            .await?;
-        if renewed == login {
-            return Ok(answer);
+        match result {
+            Ok(answer) | Err(Unaccepted::Answer(answer, _)) => Ok(answer),
+            Err(Unaccepted::Fault(fault)) => {
+                self.without_connection(fault).map(RequestAnswer::Whole)
+            }
+            Err(Unaccepted::Keys(error)) => Err(error.into()),
         }
-        let (answer, unauthorized) = self.attempt(outgoing, content, renewed).await?;
-        *refused_at() = unauthorized.then(Instant::now);
-        Ok(answer)
     }
 
-    /// Sends one request. Also returns whether its status was 401.
+    /// Sends one request. It succeeds if the status is 2xx.
     async fn attempt(
         &self,
         outgoing: &Outgoing,
         content: RequestContent,
-        login: Option<HeaderValue>,
-    ) -> Result<(RequestAnswer, bool), LinkFault> {
-        let whole = |answer| (RequestAnswer::Whole(answer), false);
+        credentials: Arc<Credentials>,
+        signing: Arc<Credentials>,
+    ) -> Result<RequestAnswer, Unaccepted> {
+        let login = authorization(&self.settings.options, credentials.secret())?;
+        let without_status = |answer| Err(Unaccepted::Answer(RequestAnswer::Whole(answer), None));
         let mut request = match request::of(&self.settings, outgoing) {
             Ok(request) => request,
-            Err(why) => return Ok(whole(Answer::Refused(Refusal::Rejected, why.to_string()))),
+            Err(why) => return without_status(Answer::Refused(Refusal::Rejected, why.to_string())),
         };
         request
             .headers_mut()
             .extend(login.clone().map(|login| (AUTHORIZATION, login)));
-        if let Some(signature) = &self.settings.options.signature {
-            self.hmac_key
-                .sign(&self.settings.name, signature, &mut request)
-                .await?;
+        if let Some((signature, secret)) = self
+            .settings
+            .options
+            .signature
+            .as_ref()
+            .zip(signing.secret())
+        {
+            signature.sign_now(secret, &mut request)?;
         }
-        let reused = self.idle().pop();
+        let reused = {
+            let mut idle = self.idle();
+            let fitting = idle.iter().rposition(|it| it.fits(&credentials));
+            fitting.map(|at| idle.remove(at))
+        };
         let mut connection = match reused {
             Some(connection) => connection,
-            None => match self.open().await {
-                Ok(connection) => connection,
-                Err(fault) => return self.without_connection(fault).map(whole),
-            },
+            None => self.open(&credentials).await?,
         };
         let running = Arc::clone(&self.running);
         let rule = response::body_rule(outgoing);
@@ -133,16 +188,18 @@ impl HttpSender {
                 {
                     let (response, request) = ((response, has_whole_body), (outgoing, content));
                     let answer = response::answer_of_body(rule, response, request, hide);
-                    return Ok((answer, false));
+                    return Ok(answer);
                 }
                 if !response::is_of_a_gateway(status.as_u16())
                     || !matches!(answer, Answer::Failed { .. })
                     || configured.is_some()
                 {
-                    return Ok((
-                        RequestAnswer::Whole(answer),
-                        status == StatusCode::UNAUTHORIZED,
-                    ));
+                    let answer = RequestAnswer::Whole(answer);
+                    return if status.is_success() {
+                        Ok(answer)
+                    } else {
+                        Err(Unaccepted::Answer(answer, Some(status)))
+                    };
                 }
                 answer
             }
@@ -156,14 +213,11 @@ impl HttpSender {
             }
         };
         // Either the server is unavailable, or it fails on this message.
-        let status = match self.ask_without_message(login).await {
-            Ok(status) => status,
-            Err(fault) => return self.without_connection(fault).map(whole),
-        };
+        let status = self.ask_without_message(login, &credentials).await?;
         if response::is_of_a_gateway(status.as_u16()) || status == StatusCode::SERVICE_UNAVAILABLE {
-            return Ok(whole(Answer::Unavailable(format!("HTTP {status}"))));
+            return without_status(Answer::Unavailable(format!("HTTP {status}")));
         }
-        Ok(whole(failed))
+        without_status(failed)
     }
 
     /// A new connection has failed. While others carry requests, the server may only limit their
@@ -182,6 +236,7 @@ impl HttpSender {
     async fn ask_without_message(
         &self,
         login: Option<HeaderValue>,
+        credentials: &Arc<Credentials>,
     ) -> Result<StatusCode, LinkFault> {
         let mut request = request::of_session(&self.settings)
             .method(Method::HEAD)
@@ -191,7 +246,11 @@ impl HttpSender {
         request
             .headers_mut()
             .extend(login.map(|login| (AUTHORIZATION, login)));
-        let response = self.open().await?.exchange(&self.settings, request).await?;
+        let response = self
+            .open(credentials)
+            .await?
+            .exchange(&self.settings, request)
+            .await?;
         Ok(response.status())
     }
 }
@@ -202,7 +261,11 @@ impl Sender for HttpSender {
         Box::pin(async {
             let request = hyper::Request::head("/");
             let request = request.body(Bytes::new()).map_err(LinkFault::unavailable)?;
-            let answer = self.open().await?.exchange(&self.settings, request).await;
+            let answer = self
+                .open_any()
+                .await?
+                .exchange(&self.settings, request)
+                .await;
             answer.map(|_| None).map_err(|fault| {
                 LinkFault::Unavailable(format!(
                     "the server does not answer an HTTP request: {fault}"

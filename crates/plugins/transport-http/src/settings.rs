@@ -3,12 +3,11 @@
 use std::time::Duration;
 
 use bridge_config::Cursor;
-use bridge_config::types::{Pairs, SecretFile, at_least_one, duration, never_sent, size};
+use bridge_config::types::{Pairs, at_least_one, duration, never_sent, size};
 use bridge_core::Envelope;
-use bridge_net::settings::LoginSettings;
-use bridge_net::url::HttpUrl;
-use bridge_transport_kit::keys::{Password, Secret, Trust};
-use bridge_transport_kit::{Roles, TemplateText};
+use bridge_transport_kit::credentials::SecretSource;
+use bridge_transport_kit::keys::{Secret, Trust};
+use bridge_transport_kit::{LoginSettings, Roles, TemplateText, TokenSettings};
 use hyper::header::{HeaderName, HeaderValue};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -24,13 +23,8 @@ pub(crate) type HttpSettings = bridge_transport_kit::SessionSettings<HttpOptions
 pub struct HttpOptions {
     #[serde(flatten)]
     pub(crate) login: LoginSettings,
-    /// A bearer token: the bridge sends it to a destination, or requires it as a source.
-    #[schemars(length(min = 1))]
-    token: Option<Secret>,
-    /// A file that contains the bearer token; the bridge notices a change within 10 s.
-    token_file: Option<SecretFile>,
-    /// Gets the bearer tokens for a destination with OAuth 2 client credentials (RFC 6749 §4.4).
-    pub(crate) oauth2: Option<OAuth2Settings>,
+    #[serde(flatten)]
+    token: TokenSettings,
     /// Headers of every request to a destination, for example an API key; their values are never
     /// shown.
     #[serde(default)]
@@ -51,39 +45,6 @@ pub struct HttpOptions {
     /// answer is 503.
     #[schemars(transform = duration("100ms", "5m"), extend("default" = "10s"))]
     pub(crate) settle_timeout: Duration,
-}
-
-#[derive(Debug, PartialEq, Eq, Deserialize, JsonSchema)]
-pub(crate) struct OAuth2Settings {
-    /// The URL that issues tokens.
-    #[schemars(length(min = 1))]
-    pub(crate) token_url: String,
-    /// The id of the client.
-    #[schemars(length(min = 1))]
-    pub(crate) client_id: String,
-    /// The secret of the client, preferably from the environment: `${NAME}`.
-    #[schemars(length(min = 1))]
-    client_secret: Option<Secret>,
-    /// A file that contains the secret of the client; the bridge reads it for each token.
-    client_secret_file: Option<SecretFile>,
-    /// How the id and the secret are sent.
-    #[schemars(extend("default" = "basic"))]
-    pub(crate) client_authentication: ClientAuthentication,
-    /// The scopes, separated by spaces.
-    #[schemars(length(min = 1))]
-    pub(crate) scope: Option<String>,
-    /// The audience, which some servers require.
-    #[schemars(length(min = 1))]
-    pub(crate) audience: Option<String>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum ClientAuthentication {
-    /// In the header `Authorization`.
-    Basic,
-    /// In the form.
-    Body,
 }
 
 /// The fields of a binding that sends to an HTTP server.
@@ -162,17 +123,9 @@ pub(crate) enum RequestMethod {
 }
 
 impl HttpOptions {
-    pub(crate) fn token(&self) -> Option<Password> {
-        Password::from_settings(self.token.as_ref(), self.token_file.as_ref())
-    }
-}
-
-impl OAuth2Settings {
-    pub(crate) fn secret(&self) -> Option<Password> {
-        Password::from_settings(
-            self.client_secret.as_ref(),
-            self.client_secret_file.as_ref(),
-        )
+    /// The password or the bearer token.
+    pub(crate) fn secret(&self) -> Option<SecretSource> {
+        self.token.secret(&self.login)
     }
 }
 
@@ -215,16 +168,11 @@ pub(crate) fn check(section: &Cursor<'_>, settings: &HttpSettings, roles: Roles)
         }
     };
     let options = &settings.options;
+    options.login.check(section);
     let (has_user, has_password) = (
-        options.login.username.is_some(),
-        options.login.password().is_some(),
+        options.login.username().is_some(),
+        options.login.user().password().is_some(),
     );
-    let logins = [
-        has_user,
-        options.token().is_some(),
-        options.oauth2.is_some(),
-    ];
-    let logins = logins.into_iter().filter(|is_set| *is_set).count();
     rule(
         roles.source && roles.destination,
         "url",
@@ -232,40 +180,26 @@ pub(crate) fn check(section: &Cursor<'_>, settings: &HttpSettings, roles: Roles)
         "use two sessions",
     );
     rule(
-        logins > 1,
-        "url",
-        "the session has more than one way to log in",
-        "keep one of `username`, `token` and `oauth2`",
+        has_user && !has_password && options.secret().is_some(),
+        "username",
+        "a bearer token has no user name",
+        "remove `username`",
     );
+    let has_own_trust = [
+        "ca_file",
+        "pinned_certificate_file",
+        "insecure_skip_verify",
+        "certificate_file",
+    ];
+    let oauth2 = section.at("oauth2");
     rule(
-        has_password && !has_user,
-        "password",
-        "a password needs a user name",
-        "add `username`, or use `token`",
+        has_own_trust.iter().any(|name| section.at("tls").has(name))
+            && oauth2.at("token_url").peek().starts_with("https")
+            && !oauth2.has("tls"),
+        "oauth2",
+        "since version 0.3.0, `tls` of the session does not apply to the token server",
+        "add a section `tls` to `oauth2`; `tls: {}` trusts the authorities of the operating system",
     );
-    if let Some(oauth2) = &options.oauth2 {
-        let url = HttpUrl::parse(&oauth2.token_url);
-        rule(
-            url.is_err(),
-            "oauth2",
-            "`token_url` is not an HTTP URL without credentials",
-            "write it like https://login.example.com/token",
-        );
-        let exposed =
-            url.is_ok_and(|url| url.tls.is_none() && settings.crosses_network(&url.address));
-        rule(
-            exposed && !settings.allow_plaintext_credentials,
-            "oauth2",
-            "the client secret would cross the network unencrypted",
-            "use https:// in `token_url`, or set `allow_plaintext_credentials: true`",
-        );
-        rule(
-            oauth2.secret().is_none(),
-            "oauth2",
-            "the client has no secret",
-            "add `client_secret_file` or `client_secret`",
-        );
-    }
     for (name, value) in &*options.headers {
         let usable = HeaderName::try_from(name)
             .is_ok_and(|name| !headers::is_of_the_connection(&name))
@@ -301,7 +235,7 @@ pub(crate) fn check(section: &Cursor<'_>, settings: &HttpSettings, roles: Roles)
         "remove `proxy`",
     );
     rule(
-        options.oauth2.is_some(),
+        section.has("oauth2"),
         "oauth2",
         "a source cannot check OAuth 2 tokens",
         "use `token`, or `username` and `password`",
@@ -337,7 +271,13 @@ pub(crate) fn check(section: &Cursor<'_>, settings: &HttpSettings, roles: Roles)
         );
     }
     let checks_certificates = tls.is_some_and(|tls| matches!(tls.trust, Trust::File(_)));
-    let is_open = logins == 0 && !checks_certificates && options.signature.is_none();
+    rule(
+        section.at("tls").has("crl_file") && !checks_certificates,
+        "tls",
+        "`crl_file` has no effect: without `ca_file`, a source asks its clients for no certificate",
+        "add `ca_file`",
+    );
+    let is_open = options.secret().is_none() && !checks_certificates && options.signature.is_none();
     if is_open && !settings.url.address.is_loopback() {
         let message = "everybody who can reach this address can send messages";
         section.key("url").warn(message, "add `token_file`");

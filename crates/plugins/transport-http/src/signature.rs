@@ -1,10 +1,7 @@
 //! HMAC-SHA256 signatures of requests, in the formats that webhooks use.
 
-use std::sync::atomic::{AtomicBool, Ordering};
-
 use bridge_config::Cursor;
 use bridge_config::types::SecretFile;
-use bridge_core::Name;
 use bridge_transport_kit::LinkFault;
 use bridge_transport_kit::keys::{Password, Secret};
 use bytes::Bytes;
@@ -16,11 +13,8 @@ use ring::hmac::{Context, HMAC_SHA256, Key, Tag};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use subtle::ConstantTimeEq as _;
-use tokio::sync::Mutex;
-use tokio::time::Instant;
 
 use crate::headers::is_of_the_message;
-use crate::renewal::{READ_AGAIN, log_failed_renewal};
 
 /// By how many seconds a signed time may differ from the clock of this machine.
 const TOLERANCE: u64 = 300;
@@ -32,7 +26,7 @@ pub(crate) struct SignatureSettings {
     /// The secret that both sides have, preferably from the environment: `${NAME}`.
     #[schemars(length(min = 1))]
     secret: Option<Secret>,
-    /// A file that contains the secret; the bridge notices a change within 10 s.
+    /// A file that contains the secret; the bridge notices a change within seconds.
     secret_file: Option<SecretFile>,
     /// What is signed, and how the signature is written.
     #[schemars(extend("default" = "github"))]
@@ -67,61 +61,28 @@ pub(crate) enum SignatureError {
     Expired,
 }
 
-/// The current key of a session, and when its file is read again.
-#[derive(Default)]
-pub(crate) struct HmacKey {
-    current: Mutex<Option<(Key, Instant)>>,
-    /// The latest renewal has failed, and the log has said so.
-    is_failing: AtomicBool,
-}
-
-impl HmacKey {
-    pub(crate) async fn get(&self, settings: &SignatureSettings) -> Result<Key, LinkFault> {
-        let mut current = self.current.lock().await;
-        if let Some((key, _)) = current.as_ref().filter(|(_, due)| Instant::now() < *due) {
-            return Ok(key.clone());
-        }
-        let secret = settings.secret();
-        let secret = secret.ok_or_else(|| LinkFault::unavailable("the signature has no secret"))?;
-        let key = settings.key(&secret.read().await?).ok_or_else(|| {
+impl SignatureSettings {
+    /// The key that `secret` stands for.
+    pub(crate) fn usable_key(&self, secret: &Secret) -> Result<Key, LinkFault> {
+        self.key(secret).ok_or_else(|| {
             LinkFault::unavailable("the secret of the signature is not `whsec_` and base64")
-        })?;
-        self.is_failing.store(false, Ordering::Relaxed);
-        *current = Some((key.clone(), Instant::now() + READ_AGAIN));
-        Ok(key)
+        })
     }
 
-    /// Signs a finished request. While the secret cannot be read again, the old one is used.
-    pub(crate) async fn sign(
+    /// Signs a finished request.
+    pub(crate) fn sign_now(
         &self,
-        session: &Name,
-        settings: &SignatureSettings,
+        secret: &Secret,
         request: &mut Request<Bytes>,
     ) -> Result<(), LinkFault> {
-        let key = match self.get(settings).await {
-            Ok(key) => key,
-            Err(fault) => {
-                let mut current = self.current.lock().await;
-                let (key, due) = current.as_mut().ok_or_else(|| fault.clone())?;
-                *due = Instant::now() + READ_AGAIN;
-                if !self.is_failing.swap(true, Ordering::Relaxed) {
-                    log_failed_renewal(session, &fault);
-                }
-                key.clone()
-            }
-        };
         // A receiver drops a request whose id it knows, so the id cannot be a digest of the body.
-        let id = request
-            .headers()
-            .get("bridge-message-id")
-            .and_then(|id| id.to_str().ok());
+        let id = request.headers().get("bridge-message-id");
+        let id = id.and_then(|id| id.to_str().ok());
         let id = id.map_or_else(|| format!("{:032x}", rand::random::<u128>()), str::to_owned);
-        let signed = settings.sign(&key, request, &id, Timestamp::now());
+        let signed = self.sign(&self.usable_key(secret)?, request, &id, Timestamp::now());
         signed.map_err(LinkFault::unavailable)
     }
-}
 
-impl SignatureSettings {
     pub(crate) fn check(&self, section: &Cursor<'_>) {
         if self.secret().is_none() {
             section.error(
@@ -252,7 +213,7 @@ impl SignatureSettings {
             .ok_or(SignatureError::Expired)
     }
 
-    fn secret(&self) -> Option<Password> {
+    pub(crate) fn secret(&self) -> Option<Password> {
         Password::from_settings(self.secret.as_ref(), self.secret_file.as_ref())
     }
 

@@ -12,7 +12,7 @@ use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode as Code};
 use rdkafka::{ClientConfig, Offset, TopicPartitionList};
 
-use crate::client::drop_elsewhere;
+use crate::client::{ClientErrors, drop_elsewhere};
 
 const ROUND: Duration = Duration::from_millis(10);
 
@@ -20,6 +20,7 @@ const ROUND: Duration = Duration::from_millis(10);
 /// stays as it was `before`. Fails if the user may not use the group. This blocks.
 pub(crate) fn unreadable(
     config: &ClientConfig,
+    errors: &ClientErrors,
     topics: &[&TopicFilter],
     before: &RefusedFilters,
     timeout: Duration,
@@ -31,14 +32,14 @@ pub(crate) fn unreadable(
         .set("fetch.wait.max.ms", "10")
         .set("max.partition.fetch.bytes", "1024")
         .remove("group.instance.id");
-    let consumer: Arc<BaseConsumer> = Arc::new(config.create()?);
+    let consumer = Arc::new(config.create_with_context(errors.apart())?);
     let found = fetch_ends(&consumer, topics, before, Instant::now() + timeout);
     drop_elsewhere(consumer);
     found
 }
 
 fn fetch_ends(
-    consumer: &Arc<BaseConsumer>,
+    consumer: &Arc<BaseConsumer<ClientErrors>>,
     topics: &[&TopicFilter],
     before: &RefusedFilters,
     deadline: Instant,

@@ -1,19 +1,23 @@
 //! What producer and consumer share: the settings of librdkafka, its errors and its log.
 
+use std::error::Error;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bridge_config::Cursor;
 use bridge_transport_kit::LinkFault;
-use bridge_transport_kit::keys::{TlsVersion, Trust};
+use bridge_transport_kit::keys::{KeyPair, TlsVersion, Trust};
 use parking_lot::Mutex;
-use rdkafka::client::Client;
+use rdkafka::client::{Client, OAuthToken};
 use rdkafka::config::RDKafkaLogLevel;
+use rdkafka::consumer::ConsumerContext;
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::{ClientConfig, ClientContext};
+use tokio::sync::Notify;
 use tracing::debug;
 
+use crate::login::KafkaLogin;
 use crate::{KafkaSettings, SaslMechanism};
 
 /// The properties that the guarantees depend on, or that have a field of their own.
@@ -42,6 +46,9 @@ const RESERVED: [&str; 22] = [
     "transactional.id",
 ];
 
+/// The largest response of a broker: 16 MiB.
+const MAX_RESPONSE_BYTES: &str = "16777216";
+
 /// The property that names libraries to load.
 const PLUGINS: &str = "plugin.library.paths";
 
@@ -53,7 +60,15 @@ pub(crate) fn check(section: &Cursor<'_>, settings: &KafkaSettings) {
         );
     }
     let login = &settings.options.login;
-    if login.username.is_some() != login.password().is_some() {
+    login.check_secret(section);
+    if section.has("oauth2") || settings.options.token.token().is_some() {
+        for name in ["username", "sasl_mechanism"] {
+            section.no_effect(
+                name,
+                "a token is sent with OAUTHBEARER, and names its user itself",
+            );
+        }
+    } else if login.username().is_some() != login.secret().is_some() {
         section
             .key("username")
             .error("a login needs a user name and a password", "write both");
@@ -95,10 +110,8 @@ pub(crate) fn check(section: &Cursor<'_>, settings: &KafkaSettings) {
 }
 
 /// The settings for librdkafka, with those of a `role`. The user's `properties` come last.
-pub(crate) async fn config(
-    settings: &KafkaSettings,
-    role: &[(&str, &str)],
-) -> Result<ClientConfig, LinkFault> {
+pub(crate) fn config(context: &ClientErrors, role: &[(&str, &str)]) -> ClientConfig {
+    let (settings, credentials) = (&context.settings, &context.login.credentials);
     // Started by librdkafka, OpenSSL would free its memory when the process exits. A thread of
     // librdkafka that still runs then would crash the process.
     openssl_sys::init();
@@ -127,9 +140,12 @@ pub(crate) async fn config(
         "plaintext"
     }
     .to_owned();
-    let login = &settings.options.login;
-    let password = settings.secret(login.password()).await?;
-    if let Some((user, password)) = login.username.as_ref().zip(password) {
+    if context.has_token() {
+        protocol.insert_str(0, "sasl_");
+        config.set("sasl.mechanism", "OAUTHBEARER");
+    } else if let Some((user, password)) =
+        settings.options.login.username().zip(credentials.secret())
+    {
         protocol.insert_str(0, "sasl_");
         config.set(
             "sasl.mechanism",
@@ -158,12 +174,12 @@ pub(crate) async fn config(
                 .set("enable.ssl.certificate.verification", "false")
                 .set("ssl.endpoint.identification.algorithm", "none"),
         };
-        if let Some(own) = &tls.client {
-            config.set(
-                "ssl.certificate.location",
-                own.certificate.to_string_lossy(),
-            );
-            config.set("ssl.key.location", own.key.to_string_lossy());
+        if let Some(path) = &tls.revocations {
+            config.set("ssl.crl.location", path.to_string_lossy());
+        }
+        if let Some((certificates, key)) = credentials.certificate().map(KeyPair::pem) {
+            config.set("ssl.certificate.pem", certificates.expose());
+            config.set("ssl.key.pem", key.expose());
         }
     }
     let properties = settings
@@ -174,7 +190,11 @@ pub(crate) async fn config(
     for (name, value) in role.iter().copied().chain(properties) {
         config.set(name, value);
     }
-    Ok(config)
+    // The default is 100 MB (I34). librdkafka chooses the limit if the user has raised a size.
+    if !(settings.options.properties.iter()).any(|(name, _)| name.ends_with("bytes")) {
+        config.set("receive.message.max.bytes", MAX_RESPONSE_BYTES);
+    }
+    config
 }
 
 fn has_certificate_variable() -> bool {
@@ -182,21 +202,42 @@ fn has_certificate_variable() -> bool {
     names.any(|name| std::env::var_os(name).is_some())
 }
 
-/// Collects the errors that librdkafka reports from its threads.
+/// Collects the errors that librdkafka reports from its threads, and gives it tokens.
 #[derive(Clone)]
 pub(crate) struct ClientErrors {
     pub(crate) settings: Arc<KafkaSettings>,
+    login: KafkaLogin,
+    refused: Arc<Notify>,
     latest: Arc<Mutex<Option<String>>>,
     unchecked: Arc<AtomicBool>,
 }
 
 impl ClientErrors {
-    pub(crate) fn new(settings: Arc<KafkaSettings>) -> Self {
+    pub(crate) fn new(settings: Arc<KafkaSettings>, login: KafkaLogin) -> Self {
         Self {
             settings,
+            login,
+            refused: Arc::default(),
             latest: Arc::default(),
             unchecked: Arc::default(),
         }
+    }
+
+    /// The context for a client whose errors say nothing about the others.
+    pub(crate) fn apart(&self) -> Self {
+        Self::new(self.settings.clone(), self.login.clone())
+    }
+
+    /// Whether the login is by OAUTHBEARER. Then a consumer has no token until it is polled.
+    pub(crate) fn has_token(&self) -> bool {
+        self.settings.options.login.username().is_none()
+            && self.login.credentials.secret().is_some()
+    }
+
+    /// Completes when a broker has refused the login, or the TLS handshake has failed.
+    pub(crate) async fn login_refused(&self) -> LinkFault {
+        self.refused.notified().await;
+        self.explain(&KafkaError::Global(RDKafkaErrorCode::Authentication))
     }
 
     /// Whether there was an error since the last call. librdkafka recovers from most errors by
@@ -225,6 +266,12 @@ impl ClientErrors {
 }
 
 impl ClientContext for ClientErrors {
+    const ENABLE_REFRESH_OAUTH_TOKEN: bool = true;
+
+    fn generate_oauth_token(&self, _: Option<&str>) -> Result<OAuthToken, Box<dyn Error>> {
+        self.login.token()
+    }
+
     fn log(&self, _: RDKafkaLogLevel, facility: &str, detail: &str) {
         debug!(event = "librdkafka", session = %self.settings.name, facility, detail);
     }
@@ -235,8 +282,15 @@ impl ClientContext for ClientErrors {
         if error.rdkafka_error_code() != Some(RDKafkaErrorCode::AllBrokersDown) {
             self.note(reason);
         }
+        if let Some(RDKafkaErrorCode::Authentication | RDKafkaErrorCode::SSL) =
+            error.rdkafka_error_code()
+        {
+            self.refused.notify_one();
+        }
     }
 }
+
+impl ConsumerContext for ClientErrors {}
 
 /// Asks the cluster for a topic, and returns its error if it has one. This blocks.
 pub(crate) fn topic_error(

@@ -5,6 +5,7 @@
 
 mod access;
 mod client;
+mod login;
 mod offsets;
 mod position;
 mod producer;
@@ -21,7 +22,7 @@ use bridge_core::{BoxFuture, Envelope, Template, Topic, TopicFilter};
 use bridge_transport_kit::keys::Secret;
 use bridge_transport_kit::{
     Batching, ConsumerGroup, Description, LinkFault, LoginSettings, Receiver, Roles, RouteContext,
-    Sender, TemplateText, Transport, UrlScheme,
+    Sender, TemplateText, TokenSettings, Transport, UrlScheme,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -56,7 +57,9 @@ type KafkaSettings = bridge_transport_kit::SessionSettings<KafkaOptions>;
 pub struct KafkaOptions {
     #[serde(flatten)]
     login: LoginSettings,
-    /// How the bridge logs in with `username` and its password.
+    #[serde(flatten)]
+    token: TokenSettings,
+    /// How the bridge logs in with `username` and its password; a token is sent with OAUTHBEARER.
     #[schemars(extend("default" = "PLAIN"))]
     sasl_mechanism: SaslMechanism,
     #[serde(flatten)]
@@ -180,6 +183,13 @@ impl Transport for Kafka {
         settings: Arc<KafkaSettings>,
     ) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>> {
         Box::pin(async { Ok(Box::new(sender::KafkaSender::connect(settings).await?) as _) })
+    }
+
+    fn try_login(
+        &self,
+        settings: Arc<KafkaSettings>,
+    ) -> Option<BoxFuture<'_, Result<(), LinkFault>>> {
+        Some(Box::pin(async { login::log_in(settings).await.map(drop) }))
     }
 
     fn receiver(

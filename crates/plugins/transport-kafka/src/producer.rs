@@ -5,6 +5,7 @@
 //! batches in flight because of the gap in their sequence numbers.
 
 use std::collections::HashSet;
+use std::error::Error;
 use std::hash::BuildHasher as _;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -15,6 +16,7 @@ use bridge_transport_kit::LinkFault;
 use foldhash::quality::RandomState;
 use parking_lot::Mutex;
 use rdkafka::ClientContext;
+use rdkafka::client::OAuthToken;
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode as Code};
 use rdkafka::producer::{
@@ -80,7 +82,7 @@ impl KafkaProducer {
         errors: ClientErrors,
         is_isolated: bool,
     ) -> Result<Arc<Self>, LinkFault> {
-        let mut config = client::config(&errors.settings, &PRODUCER).await?;
+        let mut config = client::config(&errors, &PRODUCER);
         if is_isolated {
             config
                 .remove("max.in.flight.requests.per.connection")
@@ -247,6 +249,12 @@ impl PendingReports {
 }
 
 impl ClientContext for ReportContext {
+    const ENABLE_REFRESH_OAUTH_TOKEN: bool = true;
+
+    fn generate_oauth_token(&self, config: Option<&str>) -> Result<OAuthToken, Box<dyn Error>> {
+        self.0.generate_oauth_token(config)
+    }
+
     fn log(&self, level: RDKafkaLogLevel, facility: &str, detail: &str) {
         self.0.log(level, facility, detail);
     }

@@ -1,6 +1,7 @@
 //! Consumes records as a member of a group, on a thread of its own.
 
 use std::collections::{BTreeSet, HashMap};
+use std::error::Error;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::pin;
 use std::sync::Arc;
@@ -13,6 +14,7 @@ use bridge_transport_kit::{
     UnknownPosition, headers,
 };
 use parking_lot::{Mutex, MutexGuard};
+use rdkafka::client::OAuthToken;
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext, Rebalance};
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode as Code};
@@ -24,7 +26,7 @@ use crate::access::unreadable;
 use crate::client::{self, ClientErrors, blocking, drop_elsewhere, topic_error};
 use crate::offsets::Offsets;
 use crate::position::{GroupPositions, ReadPosition, TopicPositions};
-use crate::{KEY, KafkaSettings, TIMESTAMP, TOMBSTONE};
+use crate::{KEY, KafkaSettings, TIMESTAMP, TOMBSTONE, login};
 
 /// The longest wait for a record, and the time between two updates of the offsets.
 const ROUND: Duration = Duration::from_millis(50);
@@ -96,14 +98,14 @@ impl KafkaReceiver {
             ("fetch.queue.backoff.ms", "10"),
             ("queued.max.messages.kbytes", "16384"),
         ];
-        let (mut config, receiver) = (client::config(&self.settings, &role).await?, self.clone());
+        let errors = login::log_in(self.settings.clone()).await?;
+        let (mut config, receiver) = (client::config(&errors, &role), self.clone());
         // A response has to cross a narrow line within `socket.timeout.ms`. Larger records arrive too.
         if config.get("fetch.max.bytes").is_none() && config.get("message.max.bytes").is_none() {
             config.set("fetch.max.bytes", "2097152");
         }
         let done = blocking(move || {
-            let consumer =
-                receiver.new_consumer(&config, ClientErrors::new(receiver.settings.clone()))?;
+            let consumer = receiver.new_consumer(&config, errors)?;
             let result = work(&receiver, &consumer, &config);
             if result.is_err() {
                 drop_elsewhere(consumer);
@@ -126,9 +128,13 @@ impl KafkaReceiver {
             resets: Mutex::default(),
             commit_error: Mutex::default(),
         };
-        config
+        let consumer: GroupConsumer = config
             .create_with_context(context)
-            .map_err(LinkFault::unavailable)
+            .map_err(LinkFault::unavailable)?;
+        if consumer.context().errors.has_token() {
+            consumer.poll(ROUND);
+        }
+        Ok(consumer)
     }
 
     /// Consumes, and keeps a copy of the positions in the store of the bridge.
@@ -182,14 +188,15 @@ impl KafkaReceiver {
     /// Tries to read the topics that are not `missing`. See [`unreadable`] for the result.
     fn forbidden(
         &self,
-        config: &ClientConfig,
+        (config, context): (&ClientConfig, &GroupContext),
         missing: &RefusedFilters,
         before: &RefusedFilters,
     ) -> Result<(RefusedFilters, bool), LinkFault> {
         let exists = |topic: &&TopicFilter| missing.iter().all(|(known, _)| known != *topic);
         let topics: Vec<_> = self.topics.iter().filter(exists).collect();
         let timeout = self.settings.connect_timeout / 3;
-        unreadable(config, &topics, before, timeout).map_err(LinkFault::unavailable)
+        unreadable(config, &context.errors, &topics, before, timeout)
+            .map_err(LinkFault::unavailable)
     }
 
     /// Like `refused`, before the consumer has subscribed.
@@ -274,7 +281,8 @@ impl KafkaReceiver {
                 let missing = missing.map_err(|error| context.errors.explain(&error))?;
                 // librdkafka reports a denied fetch only once.
                 if std::mem::take(&mut was_denied) || is_unanswered || !forbidden.is_empty() {
-                    (forbidden, is_unanswered) = self.forbidden(config, &missing, &forbidden)?;
+                    (forbidden, is_unanswered) =
+                        self.forbidden((config, context), &missing, &forbidden)?;
                 }
                 refused = [missing.as_slice(), &forbidden].concat();
                 checked = Instant::now();
@@ -354,7 +362,8 @@ impl Receiver for KafkaReceiver {
     fn probe(&mut self) -> BoxFuture<'_, Result<RefusedFilters, LinkFault>> {
         Box::pin(self.with_consumer(|receiver, consumer, config| {
             let missing = receiver.first_contact(consumer)?;
-            let (forbidden, _) = receiver.forbidden(config, &missing, &Vec::new())?;
+            let (forbidden, _) =
+                receiver.forbidden((config, consumer.context()), &missing, &Vec::new())?;
             Ok([missing, forbidden].concat())
         }))
     }
@@ -385,6 +394,12 @@ impl GroupContext {
 }
 
 impl ClientContext for GroupContext {
+    const ENABLE_REFRESH_OAUTH_TOKEN: bool = true;
+
+    fn generate_oauth_token(&self, config: Option<&str>) -> Result<OAuthToken, Box<dyn Error>> {
+        self.errors.generate_oauth_token(config)
+    }
+
     fn log(&self, level: RDKafkaLogLevel, facility: &str, detail: &str) {
         if facility == "OFFSET" && matches!(level, RDKafkaLogLevel::Warning) {
             let mut resets = self.resets.lock();

@@ -21,7 +21,7 @@ use tokio::time::{Instant, sleep};
 use crate::client::{ClientErrors, blocking};
 use crate::producer::{KafkaProducer, KeyState, PendingReports};
 use crate::turn::{TopicTurn, TopicTurns};
-use crate::{KafkaSettings, record};
+use crate::{KafkaSettings, login, record};
 
 /// How many throttled topics can be served at a time. Each producer has its own threads.
 const ISOLATED: usize = 8;
@@ -60,7 +60,7 @@ enum AfterPart {
 impl KafkaSender {
     pub(crate) async fn connect(settings: Arc<KafkaSettings>) -> Result<Self, LinkFault> {
         let sender = Self {
-            errors: ClientErrors::new(settings),
+            errors: login::log_in(settings).await?,
             shared: tokio::sync::Mutex::default(),
             idle: Mutex::default(),
             isolated: Semaphore::new(ISOLATED),

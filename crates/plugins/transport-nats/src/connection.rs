@@ -11,6 +11,7 @@ use async_nats::jetstream::response::Response;
 use async_nats::{
     Client, ConnectError, ConnectErrorKind, ConnectOptions, Event, Request, RequestErrorKind,
 };
+use bridge_transport_kit::credentials::Credentials;
 use bridge_transport_kit::keys::Password;
 use bridge_transport_kit::{DialError, IdleTimeout, LinkFault, Url};
 use futures_util::FutureExt as _;
@@ -70,17 +71,28 @@ struct ConnectionState {
 
 impl NatsConnection {
     pub(crate) async fn open(settings: &Arc<NatsSettings>) -> Result<Self, LinkFault> {
-        let connecting = settings.connect_to_any(|url| Self::open_at(settings.clone(), url));
-        connecting.await
+        let own = &settings.options;
+        let file = Password::from_settings(None, own.credentials_file.as_ref());
+        let login = settings.login(own.token.secret(&own.login).or(file.map(Into::into)));
+        let attempt = |credentials: Arc<Credentials>| {
+            settings.connect_to_any(move |url| {
+                Self::open_at(settings.clone(), url, credentials.clone())
+            })
+        };
+        Box::pin(login.log_in(attempt)).await
     }
 
-    async fn open_at(settings: Arc<NatsSettings>, url: &Url) -> Result<Self, LinkFault> {
+    async fn open_at(
+        settings: Arc<NatsSettings>,
+        url: &Url,
+        credentials: Arc<Credentials>,
+    ) -> Result<Self, LinkFault> {
         let ((report, state), violations) = (
             watch::channel(ConnectionState::default()),
             broadcast::Sender::new(1_024),
         );
         let refused = violations.clone();
-        let options = options(&settings).await?.event_callback(move |event| {
+        let options = options(&settings, &credentials)?.event_callback(move |event| {
             match event {
                 Event::ServerError(error) => {
                     let words = error.to_string();
@@ -269,7 +281,10 @@ pub(crate) async fn forbidden(
     }
 }
 
-async fn options(settings: &NatsSettings) -> Result<ConnectOptions, LinkFault> {
+fn options(
+    settings: &NatsSettings,
+    credentials: &Credentials,
+) -> Result<ConnectOptions, LinkFault> {
     let own = &settings.options;
     let mut options = ConnectOptions::new()
         .name(format!("{} ({})", settings.bridge, settings.instance))
@@ -279,11 +294,10 @@ async fn options(settings: &NatsSettings) -> Result<ConnectOptions, LinkFault> {
         .ping_interval(settings.answer_timeout_for(u64::MAX) / 3)
         .ignore_discovered_servers()
         .max_reconnects(1);
-    if let Some(tls) = &settings.tls {
-        let config = settings.dialer.tls_config(tls).await?;
+    if let Some((tls, config)) = settings.tls.as_ref().zip(credentials.tls()) {
         options = options
             .require_tls(true)
-            .tls_client_config((*config).clone());
+            .tls_client_config((**config).clone());
         if let Some(name) = &tls.server_name {
             options = options.tls_server_name(name);
         }
@@ -291,25 +305,17 @@ async fn options(settings: &NatsSettings) -> Result<ConnectOptions, LinkFault> {
             options = options.tls_first();
         }
     }
-    let read = async |password| {
-        let secret = settings.secret(password).await?;
-        Ok::<_, LinkFault>(secret.map(|secret| secret.expose().to_owned()))
-    };
-    if let Some(name) = &own.login.username {
-        let password = read(own.login.password()).await?;
-        options = options.user_and_password(name.clone(), password.unwrap_or_default());
-    }
-    let token = Password::from_settings(own.token.as_ref(), own.token_file.as_ref());
-    if let Some(token) = read(token).await? {
-        options = options.token(token);
-    }
-    let credentials = Password::from_settings(None, own.credentials_file.as_ref());
-    match read(credentials).await? {
-        Some(seed) if seed.starts_with("SU") => Ok(options.nkey(seed.trim().to_owned())),
-        Some(text) => options.credentials(&format!("{text}\n")).map_err(|error| {
+    let secret = credentials.secret().map(|it| it.expose().to_owned());
+    match (own.login.username(), secret) {
+        (Some(name), password) => {
+            Ok(options.user_and_password(name.to_owned(), password.unwrap_or_default()))
+        }
+        (None, Some(token)) if own.credentials_file.is_none() => Ok(options.token(token)),
+        (None, Some(seed)) if seed.starts_with("SU") => Ok(options.nkey(seed.trim().to_owned())),
+        (None, Some(text)) => options.credentials(&format!("{text}\n")).map_err(|error| {
             LinkFault::Unavailable(format!("`credentials_file` cannot be used: {error}"))
         }),
-        None => Ok(options),
+        (None, None) => Ok(options),
     }
 }
 

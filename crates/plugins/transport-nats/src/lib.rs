@@ -18,10 +18,9 @@ use std::time::Duration;
 use bridge_config::Cursor;
 use bridge_config::types::{SecretFile, duration};
 use bridge_core::{BoxFuture, Envelope, Template, Topic, TopicFilter};
-use bridge_transport_kit::keys::Secret;
 use bridge_transport_kit::{
     Batching, ConsumerGroup, Description, LinkFault, LoginSettings, Receiver, Roles, RouteContext,
-    Sender, TemplateText, Transport, UrlScheme,
+    Sender, TemplateText, TokenSettings, Transport, UrlScheme,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -56,12 +55,9 @@ type NatsSettings = bridge_transport_kit::SessionSettings<NatsOptions>;
 pub struct NatsOptions {
     #[serde(flatten)]
     login: LoginSettings,
-    /// A token for the login, preferably from the environment: `${NAME}`.
-    #[schemars(length(min = 1))]
-    token: Option<Secret>,
-    /// A file that contains the token.
-    token_file: Option<SecretFile>,
-    /// A `.creds` file, or a file with only the seed of an nkey; the bridge reads it again at each connect.
+    #[serde(flatten)]
+    token: TokenSettings,
+    /// A `.creds` file, or a file with only the seed of an nkey; the bridge notices a change within seconds.
     credentials_file: Option<SecretFile>,
     /// `true` if the server has `handshake_first`: TLS begins before its greeting.
     tls_first: bool,
@@ -111,9 +107,8 @@ impl Transport for Nats {
     fn check_session(&self, section: &Cursor<'_>, settings: &NatsSettings, _: Roles) {
         let options = &settings.options;
         options.login.check(section);
-        let logins = ["username", "token", "token_file", "credentials_file"];
-        if let Some(second) = logins.into_iter().filter(|name| section.has(name)).nth(1) {
-            (section.key(second)).error("a session has only one kind of login", "keep one");
+        if options.token.token().is_some() || options.credentials_file.is_some() {
+            section.no_effect("username", "this kind of login has no user name");
         }
         if settings.urls().any(|url| url.path.expose() != "/") {
             (section.key("url")).error("a URL of NATS has no path", "end it after the port");

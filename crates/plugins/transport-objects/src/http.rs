@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bridge_net::credentials::{Credentials, Login};
 use bridge_net::dial::DialTarget;
 use bridge_net::http::{HttpConnection, read_body};
 use bridge_net::url::HttpUrl;
@@ -26,6 +27,9 @@ pub(crate) struct SessionClient {
     pub(crate) settings: Arc<SessionSettings>,
     /// The server of the bucket, unless it is AWS.
     pub(crate) endpoint: Option<Address>,
+    pub(crate) login: Login,
+    /// The credentials with which the bucket was opened.
+    pub(crate) credentials: Arc<Credentials>,
 }
 
 impl SessionClient {
@@ -37,7 +41,18 @@ impl SessionClient {
         let request = Request::from_parts(head, body.to_bytes());
         let settings = &self.settings;
         let limit = settings.answer_timeout_for(request.body().len() as u64);
-        let mut connection = HttpConnection::open(&settings.dialer, self.target(&url)).await?;
+        let (target, source) = (self.target(&url), self.login.source());
+        let stream = if (target.tls, target.proxy) == (source.tls.as_ref(), source.proxy.as_ref()) {
+            // Each request has a new connection, which has to trust what the files say now.
+            let credentials = self.login.with_current_trust(&self.credentials).await?;
+            settings
+                .dialer
+                .dial_with(target, &self.login, &credentials)
+                .await?
+        } else {
+            settings.dialer.dial(target).await?
+        };
+        let mut connection = HttpConnection::to(target, stream).await?;
         let (head, mut body) = connection.send(request, limit).await?.into_parts();
         let mut bytes = Vec::new();
         let reading = read_body(&mut body, &mut bytes, MAX_RESPONSE_BYTES);

@@ -90,7 +90,7 @@ struct S3Session {
     /// The secret of the key, preferably from the environment: `${NAME}`.
     #[schemars(length(min = 1))]
     secret_access_key: Option<Secret>,
-    /// A file that contains the secret of the key; the bridge reads it again after each fault.
+    /// A file that contains the secret of the key; the bridge notices a change within seconds.
     secret_access_key_file: Option<SecretFile>,
     #[serde(flatten)]
     connection: ConnectionSection,

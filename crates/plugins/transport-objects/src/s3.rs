@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use bridge_core::{Answer, Refusal};
 use bridge_net::url::HttpUrl;
-use bridge_transport_kit::keys::Password;
+use bridge_transport_kit::credentials::{Credentials, Login};
+use bridge_transport_kit::keys::{Password, Secret};
 use bridge_transport_kit::{LinkFault, SessionSettings};
 use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey as ConfigKey};
 use object_store::path::Path;
@@ -55,7 +56,19 @@ impl Bucket {
         bucket: &BucketSettings,
         settings: Arc<SessionSettings>,
     ) -> Result<Self, LinkFault> {
-        let mut builder = builder(bucket).await?;
+        let login = settings.login(bucket.key.as_ref().map(|(_, secret)| secret.clone().into()));
+        let attempt =
+            |credentials| Self::open_with(bucket, settings.clone(), login.clone(), credentials);
+        login.log_in(attempt).await
+    }
+
+    async fn open_with(
+        bucket: &BucketSettings,
+        settings: Arc<SessionSettings>,
+        login: Login,
+        credentials: Arc<Credentials>,
+    ) -> Result<Self, LinkFault> {
+        let mut builder = builder(bucket, credentials.secret()).await?;
         let endpoint = [ConfigKey::S3Endpoint, ConfigKey::Endpoint]
             .iter()
             .find_map(|key| builder.get_config_value(key));
@@ -75,7 +88,12 @@ impl Bucket {
         let store = builder
             .with_bucket_name(&bucket.name)
             .with_retry(no_retries)
-            .with_http_connector(SessionClient { settings, endpoint })
+            .with_http_connector(SessionClient {
+                settings,
+                endpoint,
+                login,
+                credentials,
+            })
             .build()
             .map_err(LinkFault::unavailable)?;
         if let Err(error) = store.credentials().get_credential().await {
@@ -164,14 +182,17 @@ impl ErrorResponse {
 
 /// The settings of the environment, below those of the file. Credentials are searched in the order
 /// of the AWS tools.
-async fn builder(bucket: &BucketSettings) -> Result<AmazonS3Builder, LinkFault> {
+async fn builder(
+    bucket: &BucketSettings,
+    secret: Option<&Secret>,
+) -> Result<AmazonS3Builder, LinkFault> {
     let mut builder = AmazonS3Builder::from_env();
     let has = |key| builder.get_config_value(&key).is_some();
-    if let Some((key_id, secret)) = &bucket.key {
+    if let Some(((key_id, _), secret)) = bucket.key.as_ref().zip(secret) {
         // A session token of the environment belongs to another key.
         let credential = object_store::aws::AwsCredential {
             key_id: key_id.clone(),
-            secret_key: secret.read().await?.expose().to_owned(),
+            secret_key: secret.expose().to_owned(),
             token: None,
         };
         let provider = object_store::StaticCredentialProvider::new(credential);

@@ -9,7 +9,6 @@ use bridge_config::types::duration;
 use bridge_config::{Cursor, Schema};
 use bridge_core::{BoxFuture, Envelope, Name, Topic};
 use bridge_postgres::{DatabaseSection, PostgresSettings};
-use bridge_transport_kit::keys::Tls;
 use bridge_transport_kit::{
     BatchSession, Batching, BindingTarget, BridgeContext, ConfiguredSession, Description,
     LinkFault, NoLocal, ReconnectSection, RouteContext, Sender, SessionSection, SessionSettings,
@@ -158,6 +157,14 @@ impl Transport for RowTransport {
             Ok(Box::new(RowSender::connect(database, settings).await?) as _)
         })
     }
+
+    /// The connector of the sender tries new credentials itself.
+    fn try_login(
+        &self,
+        _: Arc<SessionSettings<RowOptions>>,
+    ) -> Option<BoxFuture<'_, Result<(), LinkFault>>> {
+        None
+    }
 }
 
 fn read_session(session: &SessionSection<'_>) -> Option<SessionSettings<RowOptions>> {
@@ -166,10 +173,7 @@ fn read_session(session: &SessionSection<'_>) -> Option<SessionSettings<RowOptio
     let backoff = fields.reconnect.check(section);
     let database = fields.database.check(section)?;
     let mut addresses = database.addresses().into_iter();
-    let tls = database.is_encrypted().then(|| Tls {
-        client: database.client_certificate().cloned(),
-        ..Tls::default()
-    });
+    let credentials = database.credentials().clone();
     let options = RowOptions {
         database: Some(database),
     };
@@ -180,7 +184,7 @@ fn read_session(session: &SessionSection<'_>) -> Option<SessionSettings<RowOptio
     };
     Some(SessionSettings {
         more_urls: addresses.map(url).collect(),
-        tls,
+        credentials,
         connect_timeout: fields.connect_timeout,
         answer_timeout: fields.answer_timeout,
         backoff: backoff?,

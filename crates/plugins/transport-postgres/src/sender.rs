@@ -34,6 +34,9 @@ const LOCK_TIMEOUT_MS: u32 = 500;
 /// How long the database may take to say that it has ended a statement that took too long.
 const CANCEL_TIME: Duration = Duration::from_secs(2);
 
+/// The most bytes of one answer (I34). An error may repeat a value of a row.
+const MAX_ANSWER_BYTES: usize = 16 << 20;
+
 /// The statement for a table, or the answer for all its rows.
 type TableState = Result<Arc<InsertStatement>, Answer>;
 
@@ -64,7 +67,7 @@ impl RowSender {
         database: PostgresSettings,
         settings: Arc<SessionSettings<dyn Send + Sync>>,
     ) -> Result<Self, LinkFault> {
-        let connector = Connector::new(database);
+        let connector = Connector::new(database).with_max_answer(MAX_ANSWER_BYTES);
         let first = RowConnection::open(&connector, &settings).await?;
         Ok(Self {
             connector,

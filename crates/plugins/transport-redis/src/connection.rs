@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use bridge_transport_kit::keys::Secret;
-use bridge_transport_kit::{Activity, Address, LinkFault, LoginSettings};
+use bridge_transport_kit::credentials::Login;
+use bridge_transport_kit::{Activity, Address, LinkFault};
 use redis::{Cmd, FromRedisValue, Value, cmd};
 
 use crate::RedisSettings;
-use crate::socket::{RedisSocket, describe, greet, unexpected};
+use crate::socket::{MAX_REPLY, RedisSocket, describe, log_in, unexpected};
 
 /// Why a check fails for a node of a cluster. A run still uses it, for the keys that it has.
 pub(crate) const CLUSTER_NODE: &str =
@@ -33,15 +33,10 @@ impl RedisConnection {
     pub(crate) async fn log_in(
         settings: Arc<RedisSettings>,
         address: &Address,
-        login: &LoginSettings,
+        username: Option<&str>,
+        login: &Login,
     ) -> Result<Self, LinkFault> {
-        let password = settings.secret(login.password()).await?;
-        let (activity, mut stream) = Activity::watch(settings.dial_at(address).await?);
-        let password = password.as_ref().map(Secret::expose);
-        let greeting = greet(&mut stream, login.username.as_deref(), password);
-        activity
-            .with_timeout(settings.answer_timeout, greeting)
-            .await??;
+        let (activity, stream) = log_in(&*settings, address, username, login).await?;
         Ok(Self {
             settings: settings.clone(),
             address: address.clone(),
@@ -66,7 +61,12 @@ impl RedisConnection {
 
     /// Sends a command. An error of the server is a value.
     pub(crate) async fn call(&self, command: &Cmd) -> Result<Value, LinkFault> {
-        let replies = self.exchange(vec![command.clone()], self.settings.answer_timeout);
+        self.call_up_to(MAX_REPLY, command).await
+    }
+
+    /// Like [`Self::call`], for a reply of up to `bytes`.
+    pub(crate) async fn call_up_to(&self, bytes: usize, command: &Cmd) -> Result<Value, LinkFault> {
+        let replies = self.exchange(vec![command.clone()], bytes, self.settings.answer_timeout);
         replies.await?.pop().ok_or_else(unexpected)
     }
 
@@ -79,19 +79,48 @@ impl RedisConnection {
     ) -> Result<Vec<Value>, LinkFault> {
         let limit = self.settings.answer_timeout_for(largest);
         self.is_sending.store(true, Ordering::Relaxed);
-        let replies = self.exchange(commands, limit).await;
+        let replies = self.exchange(commands, MAX_REPLY, limit).await;
         self.is_sending.store(false, Ordering::Relaxed);
         replies
     }
 
-    async fn exchange(&self, commands: Vec<Cmd>, limit: Duration) -> Result<Vec<Value>, LinkFault> {
-        let replies = self.socket.exchange(commands);
+    /// Like [`Self::call_all`], with a command that describes a stream. Its reply has the first and the last entry.
+    pub(crate) async fn describe_stream(
+        &self,
+        commands: Vec<Cmd>,
+    ) -> Result<Vec<Value>, LinkFault> {
+        let bytes = MAX_REPLY + 2 * self.settings.options.limit.max_message_size;
+        self.exchange(commands, bytes, self.settings.answer_timeout)
+            .await
+    }
+
+    /// Whether the connection has ended because a reply was too large.
+    pub(crate) fn has_overflowed(&self) -> bool {
+        self.socket.has_overflowed()
+    }
+
+    async fn exchange(
+        &self,
+        commands: Vec<Cmd>,
+        bytes: usize,
+        limit: Duration,
+    ) -> Result<Vec<Value>, LinkFault> {
+        let replies = self.socket.exchange(commands, bytes);
         self.activity.with_timeout(limit, replies).await?
     }
 
     /// Sends a command that has to succeed.
     pub(crate) async fn ask<T: FromRedisValue>(&self, command: &Cmd) -> Result<T, LinkFault> {
-        match self.call(command).await? {
+        self.ask_up_to(MAX_REPLY, command).await
+    }
+
+    /// Like [`Self::ask`], for a reply of up to `bytes`.
+    pub(crate) async fn ask_up_to<T: FromRedisValue>(
+        &self,
+        bytes: usize,
+        command: &Cmd,
+    ) -> Result<T, LinkFault> {
+        match self.call_up_to(bytes, command).await? {
             Value::ServerError(error) => Err(LinkFault::Unavailable(describe(&error))),
             value => T::from_redis_value(value).map_err(|_| unexpected()),
         }

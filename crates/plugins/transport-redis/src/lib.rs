@@ -25,8 +25,8 @@ use bridge_config::Cursor;
 use bridge_config::types::duration;
 use bridge_core::{BoxFuture, TopicFilter};
 use bridge_transport_kit::{
-    Batching, ConsumerGroup, Description, LinkFault, LoginSettings, Receiver, Roles, Sender,
-    Transport, Url, UrlScheme,
+    Batching, ConsumerGroup, Description, LinkFault, LoginSettings, MessageSizeLimit, Receiver,
+    Roles, Sender, Transport, Url, UrlScheme,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -81,6 +81,8 @@ pub struct RedisOptions {
     /// for this time.
     #[schemars(transform = duration("1s", "1d"), extend("default" = "30s"))]
     pub claim_after: Duration,
+    #[serde(flatten)]
+    limit: MessageSizeLimit,
 }
 
 /// The fields of a binding that sends to Redis.
@@ -132,11 +134,10 @@ impl Transport for Redis {
                 "write the same path in each",
             );
         }
-        let of_sentinel = sentinel.map(|sentinel| (section.at("sentinel"), &sentinel.login));
-        let own = (section.clone(), &settings.options.login);
-        for (section, login) in of_sentinel.into_iter().chain([own]) {
-            check_login(&section, login);
+        if let Some(SentinelSettings { login, .. }) = sentinel {
+            check_user(&section.at("sentinel"), login.password().is_some());
         }
+        check_login(section, &settings.options.login);
     }
 
     fn group(&self, settings: &RedisSettings) -> Option<String> {
@@ -175,7 +176,15 @@ impl Transport for Redis {
 }
 
 fn check_login(section: &Cursor<'_>, login: &LoginSettings) {
-    if login.username.is_some() && login.password().is_none() {
+    login.check_secret(section);
+    check_user(
+        section,
+        login.user().password().is_some() || section.has("oauth2"),
+    );
+}
+
+fn check_user(section: &Cursor<'_>, has_secret: bool) {
+    if section.has("username") && !has_secret {
         section.key("username").error(
             "a user needs a password",
             "add `password_file` or `password`",

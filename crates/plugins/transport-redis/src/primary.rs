@@ -25,7 +25,7 @@ impl RedisConnection {
         let primary = sentinel.find_primary(&settings).await?;
         let address = &primary.address;
         let is_exposed = settings.tls.is_none() && settings.crosses_network(address);
-        let has_password = settings.options.login.password().is_some();
+        let has_password = settings.options.login.secret().is_some();
         if is_exposed && has_password && !settings.allow_plaintext_credentials {
             return Err(LinkFault::Unavailable(format!(
                 "the password would cross the network unencrypted to the primary {address}; use rediss://, or set `allow_plaintext_credentials: true`"
@@ -45,8 +45,10 @@ impl RedisConnection {
         settings: Arc<RedisSettings>,
         address: &Address,
     ) -> Result<Self, LinkFault> {
+        let own = &settings.options.login;
+        let login = settings.login(own.secret());
         let mut connection =
-            Self::log_in(settings.clone(), address, &settings.options.login).await?;
+            Self::log_in(settings.clone(), address, own.username(), &login).await?;
         // Every user may send HELLO. A proxy may not know it.
         let hello = connection.call(&cmd("HELLO")).await?;
         let facts = HashMap::<String, Value>::from_redis_value(hello).unwrap_or_default();

@@ -5,22 +5,20 @@ use std::time::Duration;
 
 use bridge_config::Cursor;
 use bridge_core::{Answer, BoxFuture, Envelope, Message, Refusal, Topic, TopicFilter};
-use bridge_transport_kit::keys::Secret;
 use bridge_transport_kit::{
-    Activity, BatchSlot, Batching, Description, LinkFault, LoginSettings, MaybeTlsStream,
-    MonitoredStream, Receiver, RefusedFilters, Roles, RouteContext, Sender, SessionSettings,
-    SourceInbox, Transport, Url, UrlScheme,
+    Activity, AnswerLimit, BatchSlot, Batching, Description, LinkFault, LoginSettings,
+    MaybeTlsStream, MessageSizeLimit, MonitoredStream, Receiver, RefusedFilters, Roles,
+    RouteContext, Sender, SessionSettings, SourceInbox, Transport, Url, UrlScheme,
 };
 use futures_util::stream::{self, BoxStream, StreamExt as _};
-use redis::{Cmd, RedisResult, Value, cmd, parse_redis_value_async};
+use redis::{Cmd, Value, cmd, parse_redis_value_async};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncWriteExt as _, WriteHalf};
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::warn;
 
-use crate::socket::{RedisSocket, fault, greet};
-use crate::socket::{describe, unexpected};
+use crate::socket::{self, MAX_REPLY, RedisSocket, describe, fault, unexpected};
 
 static DESCRIPTION: Description = Description {
     name: "Redis Pub/Sub",
@@ -45,6 +43,9 @@ static DESCRIPTION: Description = Description {
 /// The time between two pings, and between two attempts to subscribe to a refused filter.
 const PING_INTERVAL: Duration = Duration::from_secs(2);
 
+/// The room for the channel and the pattern of a message.
+const MAX_CHANNEL_BYTES: usize = 128 << 10;
+
 type PubSubSettings = SessionSettings<PubSubOptions>;
 
 /// The transport for `redis+pubsub://` and `rediss+pubsub://`.
@@ -60,6 +61,8 @@ pub struct PubSubOptions {
     /// the topic `news/sport`.
     #[schemars(length(min = 1), extend("default" = "/"))]
     separator: String,
+    #[serde(flatten)]
+    limit: MessageSizeLimit,
 }
 
 /// The fields of a binding that publishes to Redis channels.
@@ -85,7 +88,7 @@ struct Subscriber {
 /// A connection on which replies and messages are mixed. The `PubSub` of the library would read without
 /// a limit, whatever the memory budget (I34), so only its parser is used.
 struct PubSubConnection {
-    replies: BoxStream<'static, RedisResult<Value>>,
+    replies: BoxStream<'static, Result<Value, LinkFault>>,
     commands: WriteHalf<MonitoredStream<MaybeTlsStream>>,
     activity: Activity,
     timeout: Duration,
@@ -178,15 +181,9 @@ impl Transport for PubSub {
 async fn log_in(
     settings: &PubSubSettings,
 ) -> Result<(Activity, MonitoredStream<MaybeTlsStream>), LinkFault> {
-    let login = &settings.options.login;
-    let password = settings.secret(login.password()).await?;
-    let (activity, mut stream) = Activity::watch(settings.dial().await?);
-    let password = password.as_ref().map(Secret::expose);
-    let greeting = greet(&mut stream, login.username.as_deref(), password);
-    activity
-        .with_timeout(settings.answer_timeout, greeting)
-        .await??;
-    Ok((activity, stream))
+    let own = &settings.options.login;
+    let login = settings.login(own.secret());
+    socket::log_in(settings, &settings.url.address, own.username(), &login).await
 }
 
 // === impl PubSubSender ===
@@ -195,7 +192,7 @@ impl PubSubSender {
     /// The `largest` command has this many bytes.
     async fn call(&self, commands: Vec<Cmd>, largest: u64) -> Result<Vec<Value>, LinkFault> {
         let limit = self.settings.answer_timeout_for(largest);
-        let replies = self.socket.exchange(commands);
+        let replies = self.socket.exchange(commands, MAX_REPLY);
         self.activity.with_timeout(limit, replies).await?
     }
 }
@@ -373,16 +370,25 @@ impl PubSubConnection {
     async fn open(settings: &PubSubSettings) -> Result<Self, LinkFault> {
         let (activity, stream) = log_in(settings).await?;
         let (reader, commands) = tokio::io::split(stream);
+        let bytes = settings.options.limit.max_message_size + MAX_CHANNEL_BYTES;
+        let (limit, reader) = AnswerLimit::apply(reader, bytes);
         // The stream keeps an unfinished reply, so a wait for the next one can be cancelled.
         #[expect(
             clippy::default_trait_access,
             reason = "`redis` does not export the type"
         )]
         let replies = stream::unfold(
-            (reader, Default::default()),
-            async |(mut reader, mut decoder)| {
+            (reader, Default::default(), limit),
+            move |(mut reader, mut decoder, limit)| async move {
+                limit.begin(bytes);
                 let reply = parse_redis_value_async(&mut decoder, &mut reader).await;
-                Some((reply, (reader, decoder)))
+                let reply = reply.map_err(|error| match limit.exceeded() {
+                    Some(_) => LinkFault::unavailable(
+                        "a message is larger than `max_message_size`, and is lost",
+                    ),
+                    None => fault(&error),
+                });
+                Some((reply, (reader, decoder, limit)))
             },
         );
         Ok(Self {
@@ -410,8 +416,7 @@ impl PubSubConnection {
     }
 
     async fn next_without_timeout(&mut self) -> Result<Value, LinkFault> {
-        let reply = self.replies.next().await.ok_or_else(unexpected)?;
-        reply.map_err(|error| fault(&error))
+        self.replies.next().await.ok_or_else(unexpected)?
     }
 }
 

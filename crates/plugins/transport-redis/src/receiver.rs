@@ -12,7 +12,7 @@ use bridge_core::{BoxFuture, Topic, TopicFilter};
 use bridge_transport_kit::{
     LinkFault, Receiver, RefusedFilters, SavedPosition, SettleState, SourceInbox, StartPosition,
 };
-use redis::{Cmd, ServerError, Value, cmd};
+use redis::{Cmd, FromRedisValue, ServerError, Value, cmd};
 use tokio::time::{Instant, timeout};
 use tracing::{error, warn};
 
@@ -28,6 +28,11 @@ const WAIT: Duration = Duration::from_millis(50);
 const GAP_INTERVAL: Duration = Duration::from_secs(1);
 /// About this many bytes are read at a time.
 const READ_BYTES: usize = 1 << 20;
+/// The most bytes of one read of several entries (I34). Redis cannot limit them, so a larger reply ends the
+/// connection. Its entries are then pending, and are read again in smaller steps.
+const MAX_READ_BYTES: usize = 8 << 20;
+/// The room for the id and the names of the fields of an entry.
+const ENTRY_OVERHEAD: usize = 64 << 10;
 /// Without an owner, an entry is given up after this many deliveries.
 const MAX_DELIVERIES: u64 = 5;
 /// The id before all entries.
@@ -40,6 +45,8 @@ const END: &str = "18446744073709551615-0";
 pub(crate) struct RedisReceiver {
     settings: Arc<RedisSettings>,
     streams: Vec<StreamState>,
+    /// The most entries of one read. It falls after a reply that was too large.
+    max_count: AtomicUsize,
 }
 
 struct StreamState {
@@ -77,6 +84,9 @@ struct Member<'a> {
     claim_after: Duration,
     /// How many entries the next read may return. Redis cannot limit their bytes.
     count: AtomicUsize,
+    max_count: &'a AtomicUsize,
+    /// How many entries the running read may return; 0 during other commands.
+    requested: AtomicUsize,
 }
 
 impl RedisReceiver {
@@ -97,25 +107,48 @@ impl RedisReceiver {
             })
         };
         let streams = filters.iter().filter_map(stream).collect();
-        Self { settings, streams }
+        Self {
+            settings,
+            streams,
+            max_count: AtomicUsize::new(usize::MAX),
+        }
     }
 
     async fn receive(&mut self, inbox: &SourceInbox) -> Result<(), LinkFault> {
-        let Self { settings, streams } = self;
-        let member = Member {
-            redis: RedisConnection::open(settings.clone()).await?,
-            inbox,
-            group: settings.options.consumer.name(settings),
-            name: &settings.instance,
-            count: AtomicUsize::new(1),
-            claim_after: settings.options.claim_after,
-        };
-        for stream in &mut *streams {
-            stream.step = ReadStep::Join;
-        }
-        tokio::select! {
-            ended = member.work(streams) => ended,
-            fault = member.redis.replaced() => Err(fault),
+        let Self {
+            settings,
+            streams,
+            max_count,
+        } = self;
+        loop {
+            let member = Member {
+                redis: RedisConnection::open(settings.clone()).await?,
+                inbox,
+                group: settings.options.consumer.name(settings),
+                name: &settings.instance,
+                count: AtomicUsize::new(1),
+                max_count,
+                requested: AtomicUsize::new(0),
+                claim_after: settings.options.claim_after,
+            };
+            for stream in &mut *streams {
+                stream.step = ReadStep::Join;
+            }
+            let ended = tokio::select! {
+                ended = member.work(streams) => ended,
+                fault = member.redis.replaced() => Err(fault),
+            };
+            match member.requested.load(Ordering::Relaxed) {
+                _ if !member.redis.has_overflowed() => return ended,
+                0 | 1 => {
+                    return ended.map_err(|fault| {
+                        LinkFault::unavailable(format!(
+                            "{fault}; if a stream has such an entry, raise `max_message_size`, or delete the entry"
+                        ))
+                    });
+                }
+                entries => max_count.store((entries / 4).max(1), Ordering::Relaxed),
+            }
         }
     }
 }
@@ -254,9 +287,11 @@ impl Member<'_> {
         self.inbox.count_lost_position();
         error!(event = "group_lost", session = %settings.name, stream = %stream.key, "Redis no longer has the consumer group, so entries may be lost; check who deletes the stream, and `appendonly`");
         // A new stream may have the same ids again, unless they are times. So may one whose clock was set back.
-        let info = redis::from_redis_value::<InfoReply>(
-            self.redis.call(&xinfo("STREAM", &stream.key)).await?,
-        );
+        let mut replies = self
+            .redis
+            .describe_stream(vec![xinfo("STREAM", &stream.key)])
+            .await?;
+        let info = redis::from_redis_value::<InfoReply>(replies.pop().ok_or_else(unexpected)?);
         let last = info
             .ok()
             .and_then(|info| id(&field::<String>(&info, "last-generated-id")?));
@@ -320,7 +355,7 @@ impl Member<'_> {
             cmd("XINFO").arg(("CONSUMERS", key, &self.group)).take(),
         ];
         let asked_at = Instant::now();
-        let replies = self.redis.call_all(questions, 0).await?;
+        let replies = self.redis.describe_stream(questions).await?;
         let [of_stream, groups, consumers] =
             <[Value; 3]>::try_from(replies).map_err(|_| unexpected())?;
         if let Some(error) = forbidden(&of_stream).or_else(|| forbidden(&groups)) {
@@ -386,6 +421,7 @@ impl Member<'_> {
             .inbox
             .room()
             .min(self.count.load(Ordering::Relaxed))
+            .min(self.max_count.load(Ordering::Relaxed))
             .max(1);
         let mut keys = Vec::new();
         for stream in &mut *streams {
@@ -414,7 +450,24 @@ impl Member<'_> {
             }
             self.put(stream, entries, false).await?;
         }
+        let max_count = self.max_count.load(Ordering::Relaxed);
+        self.max_count
+            .store(max_count.saturating_mul(2), Ordering::Relaxed);
         Ok(())
+    }
+
+    /// Sends a command that returns up to `entries` entries.
+    async fn ask_for_entries<T: FromRedisValue>(
+        &self,
+        entries: usize,
+        command: &Cmd,
+    ) -> Result<T, LinkFault> {
+        let largest = self.redis.settings.options.limit.max_message_size + ENTRY_OVERHEAD;
+        let bytes = if entries > 1 { MAX_READ_BYTES } else { largest };
+        self.requested.store(entries, Ordering::Relaxed);
+        let reply = self.redis.ask_up_to(bytes, command).await?;
+        self.requested.store(0, Ordering::Relaxed);
+        Ok(reply)
     }
 
     /// Returns the entries after `after` for each key.
@@ -434,9 +487,8 @@ impl Member<'_> {
             "BLOCK",
             WAIT.as_millis(),
         ));
-        self.redis
-            .ask(command.arg(("STREAMS", keys, vec![after; keys.len()])))
-            .await
+        command.arg(("STREAMS", keys, vec![after; keys.len()]));
+        self.ask_for_entries(count * keys.len(), &command).await
     }
 
     async fn read_pending(
@@ -465,7 +517,7 @@ impl Member<'_> {
     ) -> Result<(), LinkFault> {
         let mut command = self.command("XAUTOCLAIM", stream);
         command.arg((self.name, self.claim_after.as_millis(), from, "COUNT", room));
-        let mut reply: Vec<Value> = self.redis.ask(&command).await?;
+        let mut reply: Vec<Value> = self.ask_for_entries(room, &command).await?;
         // Redis 6.2 does not list the deleted entries.
         reply.resize(3, Value::Nil);
         let (next, entries, deleted): (String, Value, Vec<String>) =

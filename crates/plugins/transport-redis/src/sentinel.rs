@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use bridge_transport_kit::{Address, LinkFault, LoginSettings};
+use bridge_transport_kit::{Address, LinkFault, PasswordSettings};
 use futures_util::future::join_all;
 use redis::cmd;
 use schemars::JsonSchema;
@@ -23,7 +23,7 @@ pub(crate) struct SentinelSettings {
     #[schemars(length(min = 1))]
     master: String,
     #[serde(flatten)]
-    pub(crate) login: LoginSettings,
+    pub(crate) login: PasswordSettings,
 }
 
 /// The answer of a Sentinel.
@@ -81,7 +81,9 @@ impl SentinelSettings {
         settings: Arc<RedisSettings>,
         address: &Address,
     ) -> Result<RedisPrimary, LinkFault> {
-        let sentinel = RedisConnection::log_in(settings, address, &self.login).await?;
+        let login = settings.login_for("sentinel", self.login.password().map(Into::into));
+        let username = self.login.username.as_deref();
+        let sentinel = RedisConnection::log_in(settings, address, username, &login).await?;
         let question = |name: &str| cmd("SENTINEL").arg((name, &self.master)).clone();
         let primary: ServerFacts = sentinel.ask(&question("MASTER")).await?;
         // During a failover, only this command already names the promoted replica.

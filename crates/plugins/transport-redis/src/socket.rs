@@ -1,6 +1,12 @@
 //! Sends commands with the connection of the `redis` crate, over a stream that the bridge has opened.
 
-use bridge_transport_kit::LinkFault;
+use std::sync::Arc;
+
+use bridge_transport_kit::credentials::{Credentials, Login};
+use bridge_transport_kit::keys::Secret;
+use bridge_transport_kit::{
+    Activity, Address, AnswerLimit, LinkFault, MaybeTlsStream, MonitoredStream, SessionSettings,
+};
 use redis::aio::MultiplexedConnection;
 use redis::{
     AsyncConnectionConfig, Cmd, ErrorKind, Pipeline, RedisConnectionInfo, RedisError, ServerError,
@@ -12,17 +18,42 @@ use tokio_util::task::AbortOnDropHandle;
 /// The most bytes in the first reply. The parser has no limit, and the server may not be Redis.
 const MAX_FIRST_REPLY: u64 = 64 << 10;
 
+/// The most bytes in the replies to commands that return no entry (I34).
+pub(crate) const MAX_REPLY: usize = 2 << 20;
+
 /// A task owns the stream, so a cancelled call cannot leave its replies for the next call.
 pub(crate) struct RedisSocket {
     connection: MultiplexedConnection,
+    limit: AnswerLimit,
     _task: AbortOnDropHandle<()>,
+}
+
+/// Connects to `address`, and logs in.
+pub(crate) async fn log_in(
+    settings: &SessionSettings,
+    address: &Address,
+    username: Option<&str>,
+    login: &Login,
+) -> Result<(Activity, MonitoredStream<MaybeTlsStream>), LinkFault> {
+    let attempt = |credentials: Arc<Credentials>| async move {
+        let stream = settings.dial_at(address, login, &credentials).await?;
+        let (activity, mut stream) = Activity::watch(stream);
+        let greeting = greet(
+            &mut stream,
+            username,
+            credentials.secret().map(Secret::expose),
+        );
+        (activity.with_timeout(settings.answer_timeout, greeting)).await??;
+        Ok((activity, stream))
+    };
+    login.log_in(attempt).await
 }
 
 /// Sends the first command of a connection: the login, or else a ping. It has no deadline.
 ///
 /// A server that is full or in protected mode sends an error at once, and closes. The connection of the
 /// library would drop that error, so it gets the stream only afterwards.
-pub(crate) async fn greet(
+async fn greet(
     stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
     username: Option<&str>,
     password: Option<&str>,
@@ -58,10 +89,11 @@ pub(crate) async fn greet(
 }
 
 impl RedisSocket {
-    /// Takes a stream after [`greet`].
+    /// Takes a stream after [`log_in`].
     pub(crate) async fn new(
         stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     ) -> Result<Self, LinkFault> {
+        let (limit, stream) = AnswerLimit::apply(stream, MAX_REPLY);
         let info = RedisConnectionInfo::default().set_skip_set_lib_name();
         // The deadlines of the bridge measure progress, so that a slow line is no fault.
         let config = AsyncConnectionConfig::new().set_response_timeout(None);
@@ -69,12 +101,18 @@ impl RedisSocket {
         let (connection, driver) = opened.map_err(|error| fault(&error))?;
         Ok(Self {
             connection,
+            limit,
             _task: AbortOnDropHandle::new(tokio::spawn(driver)),
         })
     }
 
-    /// Returns one reply for each command, without a deadline. An error of the server is a reply.
-    pub(crate) async fn exchange(&self, commands: Vec<Cmd>) -> Result<Vec<Value>, LinkFault> {
+    /// Returns one reply for each command, without a deadline. An error of the server is a reply. Replies with more than
+    /// `bytes` together end the connection.
+    pub(crate) async fn exchange(
+        &self,
+        commands: Vec<Cmd>,
+        bytes: usize,
+    ) -> Result<Vec<Value>, LinkFault> {
         let count = commands.len();
         if count == 0 {
             return Ok(Vec::new());
@@ -84,8 +122,17 @@ impl RedisSocket {
             pipeline.add_command(command);
         }
         let mut connection = self.connection.clone();
+        self.limit.begin(bytes);
         let replies = connection.send_packed_commands(&pipeline, 0, count).await;
-        replies.map_err(|error| fault(&error))
+        replies.map_err(|error| {
+            self.limit
+                .exceeded()
+                .map_or_else(|| fault(&error), LinkFault::unavailable)
+        })
+    }
+
+    pub(crate) fn has_overflowed(&self) -> bool {
+        self.limit.exceeded().is_some()
     }
 }
 
@@ -121,7 +168,7 @@ mod tests {
             server.read_u8().await.unwrap();
             server.write_all(b"-NOPERM no\r\n:7\r\n").await.unwrap();
         };
-        let (replies, ()) = tokio::join!(socket.exchange(vec![cmd("PING"); 2]), serve);
+        let (replies, ()) = tokio::join!(socket.exchange(vec![cmd("PING"); 2], MAX_REPLY), serve);
         let replies = replies.unwrap();
         assert!(matches!(&replies[0], Value::ServerError(it) if describe(it) == "NOPERM no"));
         assert_eq!(replies[1], Value::Int(7));

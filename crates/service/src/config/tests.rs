@@ -16,7 +16,9 @@ use bridge_runtime::{
     DeadLetterBounds, DeferralSpec, DeliveryMode, OnDeadLettersFull, OnExpired, OnFull,
     RetainPolicy,
 };
-use bridge_transport::{Address, Brokers, Endpoint, Password, Secret, SessionConfig, SessionKind};
+use bridge_transport::{
+    Address, Brokers, Endpoint, MqttLogin, Password, Secret, SessionConfig, SessionKind,
+};
 
 use bridge_config::{ColorMode, Host, Nonce, Report, SourceFile};
 use serde_json::Value;
@@ -123,7 +125,7 @@ fn the_minimal_sample_gives_the_expected_settings() {
     assert_eq!(plant.publisher_client_id, None);
     let week = Duration::from_secs(7 * 86_400);
     assert_eq!(plant.kind, SessionKind::Persistent { expiry: week });
-    assert_eq!(plant.credentials, None);
+    assert_eq!(plant.login, MqttLogin::default());
     let [route] = config.routes.as_slice() else {
         panic!("one route, not {:?}", config.routes);
     };
@@ -200,11 +202,11 @@ routes:
     assert_eq!(a.publisher_client_id.as_deref(), Some("a-writes-edge-1"));
     let expiry = Duration::from_secs(7_200);
     assert_eq!(a.kind, SessionKind::Persistent { expiry });
-    let credentials = a.credentials.as_ref().unwrap();
-    assert_eq!(credentials.username, "u");
-    let password = credentials.password.as_ref().unwrap();
     let expected = Secret::new("s3cret: # \n{".to_owned());
-    assert_eq!(*password, Password::Text(expected));
+    assert_eq!(
+        a.login,
+        MqttLogin::with_password("u", Password::Text(expected))
+    );
     assert_eq!(a.keep_alive, Duration::from_secs(7));
     assert_eq!(a.connect_timeout, Duration::from_secs(1));
     assert_eq!(a.answer_timeout, Duration::from_secs(2));
@@ -259,7 +261,7 @@ routes:
 #[test]
 fn the_lease_fields_are_copied_to_their_settings() {
     use bridge_lease::LeaseSettings;
-    use bridge_postgres::{DatabasePassword, PostgresSettings};
+    use bridge_postgres::PostgresSettings;
 
     let with = |bridge: &str, lease: &str| {
         let text = format!(
@@ -291,7 +293,7 @@ fn the_lease_fields_are_copied_to_their_settings() {
     let password = "x".repeat(70_000);
     let fields = format!("{{ store: postgres, url: postgres://u@db/x, password: {password} }}");
     let database = PostgresSettings::parse("postgres://u@db/x").unwrap();
-    let database = database.with_password(DatabasePassword::Text(password));
+    let database = database.with_password(Password::Text(Secret::new(password)));
     let store = LeaseLocation::Postgres(Box::new(database));
     assert_eq!(with("{ id: b }", &fields).store, store);
 }
@@ -425,7 +427,7 @@ routes:
     };
     assert_eq!(seconds(a)[..2], [10, 3], "its own field comes first");
     assert_eq!(seconds(b), [40, 3, 30], "then the first of the list");
-    assert_eq!(b.credentials.as_ref().unwrap().username, "plant");
+    assert_eq!(b.login.username.as_deref(), Some("plant"));
 }
 
 #[test]

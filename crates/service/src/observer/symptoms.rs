@@ -1,26 +1,11 @@
-//! What the counters and the certificates of the sessions say is wrong.
+//! What the counters of the sessions say is wrong.
 
-use std::path::PathBuf;
-use std::time::Duration;
-
-use bridge_core::{Name, Timestamp};
-use bridge_net::keys::certificate_expiry;
+use bridge_core::Name;
 use bridge_runtime::{ConditionType, Symptom};
 use bridge_transport_kit::SessionStats;
 
 use crate::config::Config;
 use crate::promise::Promise;
-use crate::sessions::roles;
-use crate::telemetry::polled::Polled;
-
-/// A certificate is a condition from this long before it expires.
-const CERTIFICATE_NOTICE: Duration = Duration::from_secs(14 * 86_400);
-
-/// How often the files of certificates are read.
-const CERTIFICATE_POLL_INTERVAL: Duration = Duration::from_secs(4);
-
-/// When the certificates in files expire, each with its owner.
-pub(crate) type CertificateFiles = Polled<Vec<(String, Timestamp)>>;
 
 /// The messages that a source has lost, as far as the bridge can see it (I29).
 pub(crate) fn losses(session: &Name, stats: &SessionStats) -> impl Iterator<Item = Symptom> {
@@ -107,54 +92,5 @@ pub(crate) fn unexplained_closes(session: &Name, stats: &SessionStats) -> Option
             .because("a guess: the line breaks, or another client uses the same client id")
             .of_session(session)
             .counted(stats.suspected_collisions)
-    })
-}
-
-/// Watches the certificates whose expiry no connection reports; `None` if there are none.
-pub(crate) fn certificate_files(config: &Config) -> Option<CertificateFiles> {
-    let sessions = config.sessions.iter().filter_map(|(name, session)| {
-        Some((
-            format!("session {name}"),
-            session.info(roles(config, name)).certificate_file?,
-        ))
-    });
-    let admin = config.admin.as_ref().and_then(|admin| admin.tls.as_ref());
-    let admin = admin.map(|tls| ("the admin API".to_owned(), tls.certificate.clone()));
-    let lease = config
-        .lease
-        .as_ref()
-        .and_then(|lease| lease.store.database());
-    let database = config.shared_queue().map(|queue| &queue.database).or(lease);
-    let database = database.and_then(|database| database.client_certificate());
-    let database = database.map(|files| {
-        (
-            "the bridge for PostgreSQL".to_owned(),
-            files.certificate.clone(),
-        )
-    });
-    let files: Vec<(String, PathBuf)> = sessions.chain(admin).chain(database).collect();
-    (!files.is_empty()).then(|| {
-        Polled::new(CERTIFICATE_POLL_INTERVAL, move || {
-            let expiries = files
-                .iter()
-                .filter_map(|(owner, path)| Some((owner.clone(), certificate_expiry(path)?)));
-            Some(expiries.collect())
-        })
-    })
-}
-
-/// A certificate that expires soon. `owner` is for example `session cloud`.
-pub(crate) fn certificate(owner: &str, expiry: Timestamp, now: Timestamp) -> Option<Symptom> {
-    let state = if expiry <= now {
-        "has expired"
-    } else {
-        "expires soon"
-    };
-    (expiry.since(now) < CERTIFICATE_NOTICE).then(|| {
-        Symptom::new(
-            ConditionType::CertificateExpiring,
-            format!("the certificate of {owner} {state}"),
-        )
-        .because(format!("it is valid until {expiry}"))
     })
 }

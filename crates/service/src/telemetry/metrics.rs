@@ -192,14 +192,6 @@ impl Samples {
             );
             self.counter(name, help, &labels, bytes.received);
         }
-        if let Some(expiry) = stats.certificate_expiry {
-            self.gauge(
-                "bridge_tls_certificate_expiry_timestamp_seconds",
-                "When the client certificate in use ends, in seconds since 1970.",
-                &labels,
-                expiry.as_millis() / 1_000,
-            );
-        }
     }
 }
 

@@ -2,10 +2,10 @@
 
 use std::any::TypeId;
 use std::cell::RefCell;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt::{self, Display};
 use std::ops::Range;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use bridge_core::Name;
@@ -46,6 +46,8 @@ pub(crate) struct ReadState {
     pub(crate) fields: HashMap<String, Vec<String>>,
     pub(crate) schemas: HashMap<TypeId, Rc<Schema>>,
     references: References,
+    /// The fields that name a file or a folder, by their paths.
+    pub(crate) files: BTreeMap<String, PathBuf>,
 }
 
 /// A field, a section or an item of a list. The file may not have it: then errors are shown at the
@@ -246,6 +248,11 @@ impl<'a> Cursor<'a> {
     /// The folder at which the relative paths of the file begin.
     pub fn folder(&self) -> &'a Path {
         self.document.folder
+    }
+
+    /// All fields that have been read so far and name a file, as in `sessions.cloud.tls.ca_file`, with their files.
+    pub fn files(&self) -> BTreeMap<String, PathBuf> {
+        self.document.state.borrow().files.clone()
     }
 
     /// Whether the file has this field, valid or not.

@@ -90,6 +90,8 @@ pub fn read_argument(path: &Path, limit: u64) -> Result<Vec<u8>, ReadFileError> 
 /// The content is empty, or is not UTF-8.
 pub fn secret_in(content: &[u8]) -> Result<&str, ReadFileError> {
     let text = std::str::from_utf8(content).map_err(|_| ReadFileError::NotUtf8)?;
+    // Some editors on Windows begin a file with a byte order mark.
+    let text = text.strip_prefix('\u{FEFF}').unwrap_or(text);
     let text = text.strip_suffix('\n').unwrap_or(text);
     let text = text.strip_suffix('\r').unwrap_or(text);
     (!text.is_empty())

@@ -20,7 +20,7 @@ use crate::packet::{Ack, ConnAck, Disconnect, Packet, Publish, SubAck};
 use crate::progress::{ConnectionProgress, Timeouts};
 use crate::unknown_ids::{RELEASE_TIMEOUT, UnknownIds};
 use crate::window::Bottleneck;
-use crate::{AckKind, Connect, Protocol, encode};
+use crate::{AckKind, Authentication, Connect, Protocol, encode};
 
 /// How long after the CONNACK a published QoS 2 message may be the repetition of a message that an
 /// earlier connection left unanswered. A publisher repeats such a message immediately. A later
@@ -68,6 +68,8 @@ pub struct Client<C> {
     /// The latest bytes from the broker have completed no packet.
     is_within_packet: bool,
     timeouts: Timeouts,
+    /// How many AUTH packets of this connection have no answer.
+    open_auths: u32,
 }
 
 /// The state of the connection.
@@ -105,6 +107,8 @@ pub enum ClientEvent<C> {
     Released,
     /// The broker has answered a ping.
     PingAnswered,
+    /// The broker has accepted the latest Authentication Data.
+    Authenticated,
     /// The broker ends the connection.
     Disconnected(Disconnect),
     /// An unexpected packet, with its name. It is ignored.
@@ -171,6 +175,7 @@ impl<C> Client<C> {
             up_at: Duration::ZERO,
             is_within_packet: false,
             timeouts: Timeouts::default(),
+            open_auths: 0,
         }
     }
 
@@ -194,7 +199,7 @@ impl<C> Client<C> {
             self.inbound.begin(false);
         }
         self.output.clear();
-        self.encoded = 0;
+        (self.encoded, self.open_auths) = (0, 0);
         self.phase = ConnectionPhase::Connecting {
             follows,
             since: now,
@@ -670,6 +675,14 @@ impl<C> Client<C> {
                 ClientEvent::PingAnswered
             }
             Packet::Disconnect(disconnect) => ClientEvent::Disconnected(disconnect),
+            Packet::Authenticated if self.open_auths == 0 => ClientEvent::Unsolicited("AUTH"),
+            Packet::Authenticated => {
+                self.open_auths -= 1;
+                match self.open_auths {
+                    0 => ClientEvent::Authenticated,
+                    _ => ClientEvent::Nothing,
+                }
+            }
         }
     }
 
@@ -872,6 +885,19 @@ impl<C> Client<C> {
             (KeepAliveStatus::Alive(until), Some(at)) => KeepAliveStatus::Alive(until.min(at)),
             _ => pulse,
         }
+    }
+
+    /// Sends new Authentication Data, with the method of the CONNECT. Messages flow meanwhile (MQTT 5 §4.12.1).
+    pub fn reauthenticate(&mut self, authentication: &Authentication, now: Duration) {
+        if self.phase == ConnectionPhase::Up {
+            self.enqueue(now, |out, _| encode::reauthenticate(out, authentication));
+            self.open_auths = self.open_auths.saturating_add(1);
+        }
+    }
+
+    /// Whether the broker has not answered [`Self::reauthenticate`] yet.
+    pub const fn is_reauthenticating(&self) -> bool {
+        self.open_auths > 0
     }
 
     /// Sends a PINGREQ, whose answer confirms all earlier messages.

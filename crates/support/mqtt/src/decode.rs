@@ -36,6 +36,8 @@ pub struct Decoder {
     skip: usize,
     /// The CONNACK has arrived.
     has_connack: bool,
+    /// The CONNECT had an Authentication Method.
+    expects_auth: bool,
     aliases: HashMap<u16, Result<Topic, UnusableMessage>>,
     ignored_errors: u64,
 }
@@ -53,9 +55,17 @@ impl Decoder {
             max_message_size: size(keep),
             skip: 0,
             has_connack: false,
+            expects_auth: false,
             aliases: HashMap::new(),
             ignored_errors: 0,
         }
+    }
+
+    /// Says whether the CONNECT has an Authentication Method. Only then may the broker send AUTH.
+    #[must_use]
+    pub const fn expecting_auth(mut self, expects_auth: bool) -> Self {
+        self.expects_auth = expects_auth;
+        self
     }
 
     /// How many packets had errors that were ignored.
@@ -114,6 +124,12 @@ impl Decoder {
             packet.advance(header);
             return self.publish(first, packet).map(Some);
         }
+        // Without a body, the reason code is 0, which is success (§3.15.2.1).
+        if kind == PacketType::Auth
+            && (!self.has_connack || body.first().is_some_and(|code| *code != 0))
+        {
+            return Err(ProtocolViolation::Challenge);
+        }
         let mut ignored_errors = false;
         let packet = self.control_packet(kind, first, body, &mut ignored_errors);
         let packet = packet.ok_or(ProtocolViolation::Malformed {
@@ -133,8 +149,9 @@ impl Decoder {
             (PacketType::Disconnect, _) if self.protocol == Protocol::V311 => {
                 Err(ProtocolViolation::Unexpected { packet })
             }
-            // We use no authentication that needs more than a CONNECT, MQTT 5 §4.12.
-            (PacketType::ConnAck | PacketType::ClientOnly(_), _) => {
+            // Mosquitto 2.0.11 refuses new Authentication Data with a second CONNACK.
+            (PacketType::Auth | PacketType::ConnAck, _) if self.expects_auth => Ok(()),
+            (PacketType::Auth | PacketType::ConnAck | PacketType::ClientOnly(_), _) => {
                 Err(ProtocolViolation::Unexpected { packet })
             }
             // A DISCONNECT before the CONNACK is not allowed either, but it contains the reason.
@@ -311,6 +328,7 @@ impl Decoder {
                     server_reference,
                 })
             }
+            PacketType::Auth => Packet::Authenticated,
             PacketType::Publish | PacketType::ClientOnly(_) => return None,
         })
     }
@@ -477,6 +495,7 @@ enum PacketType {
     UnsubAck,
     PingResp,
     Disconnect,
+    Auth,
     /// A packet that a broker must not send to this client.
     ClientOnly(&'static str),
 }
@@ -498,7 +517,7 @@ impl PacketType {
             12 => Self::ClientOnly("PINGREQ"),
             13 => Self::PingResp,
             14 => Self::Disconnect,
-            15 => Self::ClientOnly("AUTH"),
+            15 => Self::Auth,
             _ => Self::ClientOnly("a packet of an unknown type"),
         }
     }
@@ -512,6 +531,7 @@ impl PacketType {
             Self::UnsubAck => "UNSUBACK",
             Self::PingResp => "PINGRESP",
             Self::Disconnect => "DISCONNECT",
+            Self::Auth => "AUTH",
             Self::ClientOnly(name) => name,
         }
     }

@@ -41,6 +41,8 @@ pub struct Connect {
     pub username: Option<String>,
     /// The password.
     pub password: Option<Vec<u8>>,
+    /// The enhanced authentication.
+    pub authentication: Option<Authentication>,
     /// The message that the broker publishes when the client is gone.
     pub will: Option<Will>,
     /// How many seconds the broker keeps the session while the client is not connected.
@@ -66,6 +68,7 @@ impl Connect {
             keep_alive: 60,
             username: None,
             password: None,
+            authentication: None,
             will: None,
             session_expiry: 0,
             receive_maximum: u16::MAX,
@@ -74,6 +77,15 @@ impl Connect {
             bridge: false,
         }
     }
+}
+
+/// An enhanced authentication that needs only one step, MQTT 5 §4.12.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Authentication {
+    /// The Authentication Method.
+    pub method: String,
+    /// The Authentication Data, at most 65,535 bytes.
+    pub data: Vec<u8>,
 }
 
 /// A last will, MQTT 5 §3.1.2.5.
@@ -315,6 +327,9 @@ pub(crate) fn connect(out: &mut OutputBuffer, protocol: Protocol, connect: &Conn
             properties.put_u8(id::TOPIC_ALIAS_MAXIMUM);
             properties.put_u16(connect.topic_alias_maximum.min(MAX_TOPIC_ALIASES));
         }
+        if let Some(authentication) = &connect.authentication {
+            put_authentication(&mut properties, authentication);
+        }
         put_length(&mut body, properties.len());
         body.put_slice(&properties);
     }
@@ -339,6 +354,22 @@ pub(crate) fn connect(out: &mut OutputBuffer, protocol: Protocol, connect: &Conn
         put_text(&mut body, password);
     }
     put_packet(out, 0x10, &body);
+}
+
+/// An AUTH with the reason code "Re-authenticate", MQTT 5 §3.15.
+pub(crate) fn reauthenticate(out: &mut OutputBuffer, authentication: &Authentication) {
+    let (mut body, mut properties) = (BytesMut::from(&[0x19][..]), BytesMut::new());
+    put_authentication(&mut properties, authentication);
+    put_length(&mut body, properties.len());
+    body.put_slice(&properties);
+    put_packet(out, 0xF0, &body);
+}
+
+fn put_authentication(properties: &mut BytesMut, authentication: &Authentication) {
+    properties.put_u8(id::AUTHENTICATION_METHOD);
+    put_text(properties, authentication.method.as_bytes());
+    properties.put_u8(id::AUTHENTICATION_DATA);
+    put_text(properties, &authentication.data);
 }
 
 fn put_packet(out: &mut OutputBuffer, first: u8, body: &[u8]) {

@@ -173,6 +173,7 @@ impl FuzzSession {
             ClientEvent::Refused(_) | ClientEvent::Disconnected(_) => return true,
             ClientEvent::Duplicate
             | ClientEvent::Released
+            | ClientEvent::Authenticated
             | ClientEvent::PingAnswered
             | ClientEvent::Unsolicited(_)
             | ClientEvent::Nothing => {}

@@ -64,7 +64,7 @@ mod wire;
 
 pub use client::{Client, ClientEvent, ConnectionParams, PublishResult, UnansweredClaim};
 pub use decode::Decoder;
-pub use encode::{Connect, RetainHandling, Will, fits, publish_size};
+pub use encode::{Authentication, Connect, RetainHandling, Will, fits, publish_size};
 pub use inbound::{AckDecision, AckScope, AckTicket};
 pub use keep_alive::KeepAliveStatus;
 pub use output::OutputBuffer;

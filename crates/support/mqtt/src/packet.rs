@@ -20,6 +20,8 @@ pub enum Packet {
     PingResp,
     /// The broker ends the connection and gives the reason.
     Disconnect(Disconnect),
+    /// The broker has accepted new Authentication Data, MQTT 5 §4.12.1.
+    Authenticated,
 }
 
 /// A CONNACK, MQTT 5 §3.2. Properties that the broker does not send have the default of the

@@ -25,6 +25,8 @@ pub(crate) mod id {
     pub(crate) const SESSION_EXPIRY: u8 = 0x11;
     pub(crate) const ASSIGNED_CLIENT_ID: u8 = 0x12;
     pub(crate) const SERVER_KEEP_ALIVE: u8 = 0x13;
+    pub(crate) const AUTHENTICATION_METHOD: u8 = 0x15;
+    pub(crate) const AUTHENTICATION_DATA: u8 = 0x16;
     pub(crate) const WILL_DELAY: u8 = 0x18;
     pub(crate) const SERVER_REFERENCE: u8 = 0x1C;
     pub(crate) const REASON_STRING: u8 = 0x1F;

@@ -36,6 +36,11 @@ pub enum ProtocolViolation {
         /// The packet's name.
         packet: &'static str,
     },
+    /// MQTT 5 §4.12: the broker continues the authentication. The client has only one token to send.
+    #[error(
+        "the broker asks for a further step of the authentication, but the bridge can only send a token"
+    )]
+    Challenge,
     /// MQTT 5 §3.3.2.3.4: without the alias, the topic of the message is unknown.
     #[error("the broker sent a message with the topic alias {alias}, which it has not defined")]
     UnknownAlias {
@@ -53,7 +58,7 @@ impl ProtocolViolation {
             // Malformed packet.
             Self::Overlong | Self::Malformed { .. } => 0x81,
             // Protocol error.
-            Self::TooSoon { .. } | Self::Unexpected { .. } => 0x82,
+            Self::TooSoon { .. } | Self::Unexpected { .. } | Self::Challenge => 0x82,
             // Topic alias invalid.
             Self::UnknownAlias { .. } => 0x94,
         })

@@ -15,16 +15,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::BoxFuture;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
-use tokio_rustls::rustls::ClientConfig;
 use tokio_util::either::Either;
-use tracing::warn;
 
 use crate::Address;
-use crate::keys::{KeyError, KeyRing, Secret, Tls, client_config};
+use crate::credentials::{CredentialSource, Credentials, Login};
+use crate::keys::{Secret, Tls};
 
 pub use deadline::{Deadline, DialTimings};
 pub use error::DialError;
@@ -57,10 +56,8 @@ pub struct DialTarget<'a> {
 #[derive(Debug, Clone, Default)]
 pub struct TcpDialer {
     resolver: Resolver,
-    configs: Arc<Mutex<TlsConfigs>>,
+    logins: Arc<Mutex<Vec<Login>>>,
 }
-
-type TlsConfigs = Vec<(Tls, KeyRing<ClientConfig>)>;
 
 impl PartialEq for TcpDialer {
     fn eq(&self, _: &Self) -> bool {
@@ -76,7 +73,7 @@ impl TcpDialer {
     pub fn with_addresses(addresses: Vec<SocketAddr>) -> Self {
         Self {
             resolver: Resolver::fixed(addresses),
-            configs: Arc::default(),
+            logins: Arc::default(),
         }
     }
 
@@ -85,7 +82,7 @@ impl TcpDialer {
         &self.resolver
     }
 
-    /// Connects to a server.
+    /// Connects to a server, with the files of `target` as they are now.
     ///
     /// # Errors
     /// If a file of `target` cannot be used, or if a step fails or does not end in time.
@@ -94,74 +91,70 @@ impl TcpDialer {
         target: DialTarget<'a>,
     ) -> BoxFuture<'a, Result<MaybeTlsStream, DialError>> {
         Box::pin(async move {
-            let deadline = Deadline::after(target.timeout, &DialTimings::default());
-            let login = target.proxy.and_then(|proxy| proxy.credentials.as_ref());
-            let password = match login {
-                Some((_, password)) => Some(
-                    deadline
-                        .run("reading the keys", async {
-                            Ok::<_, DialError>(password.read().await?)
-                        })
-                        .await?,
-                ),
-                None => None,
-            };
-            let proxy = target.proxy.map(|proxy| (proxy, password.as_ref()));
-            let socket =
-                connect(target.address, proxy, &self.resolver, &deadline, |tcp| tcp).await?;
-            let Some(tls) = target.tls else {
-                return Ok(Either::Left(socket));
-            };
-            let reading = async { Ok::<_, DialError>(self.tls_config(tls).await?) };
-            let config = deadline.run("reading the keys", reading).await?;
-            let stream = encrypt(socket, &target.address.host, tls, config, &deadline).await;
-            if matches!(stream, Err(DialError::UnknownIssuer)) {
-                self.reload_trust_store();
-            }
-            stream.map(Either::Right)
+            let (login, deadline) = (self.login(target), target.deadline());
+            let reading = async { Ok::<_, DialError>(login.current().await?) };
+            let credentials = deadline.run("reading the credentials", reading).await?;
+            self.open(target, &login, &credentials, &deadline).await
         })
     }
 
-    /// The configuration for `tls`. It is built again only when its files have changed, so the
-    /// trust store of the system is not loaded for each connection. While changed files cannot be
-    /// used, the old configuration stays.
+    /// Connects to a server with `credentials`, which `login` has made for the same TLS settings and proxy.
     ///
     /// # Errors
-    /// If the files have never been valid, or if the system trusts no authority.
-    pub async fn tls_config(&self, tls: &Tls) -> Result<Arc<ClientConfig>, KeyError> {
-        let log = |error: &KeyError| {
-            warn!(
-                event = "session_keys_not_renewed",
-                reason = %error,
-                "cannot use the changed TLS files: the old ones stay in use"
-            );
+    /// If a step fails or does not end in time.
+    pub fn dial_with<'a>(
+        &'a self,
+        target: DialTarget<'a>,
+        login: &'a Login,
+        credentials: &'a Credentials,
+    ) -> BoxFuture<'a, Result<MaybeTlsStream, DialError>> {
+        Box::pin(async move {
+            self.open(target, login, credentials, &target.deadline())
+                .await
+        })
+    }
+
+    async fn open(
+        &self,
+        target: DialTarget<'_>,
+        login: &Login,
+        credentials: &Credentials,
+        deadline: &Deadline,
+    ) -> Result<MaybeTlsStream, DialError> {
+        let proxy = target
+            .proxy
+            .map(|proxy| (proxy, credentials.proxy_password()));
+        let socket = connect(target.address, proxy, &self.resolver, deadline, |tcp| tcp).await?;
+        let Some(tls) = target.tls else {
+            return Ok(Either::Left(socket));
         };
-        self.ring(tls).take(log).await
-    }
-
-    fn ring(&self, tls: &Tls) -> KeyRing<ClientConfig> {
-        let mut configs = self.configs();
-        if let Some((_, ring)) = configs.iter().find(|(known, _)| known == tls) {
-            return ring.clone();
+        let stream = encrypt(socket, &target.address.host, tls, credentials, deadline).await;
+        if matches!(stream, Err(DialError::UnknownIssuer)) {
+            login.reload_trust_store();
         }
-        let settings = tls.clone();
-        let ring = KeyRing::new(tls.files().cloned().collect(), true, move |contents| {
-            Ok(client_config(&settings, contents)?.0)
-        });
-        configs.push((tls.clone(), ring.clone()));
-        ring
+        stream.map(Either::Right)
     }
 
-    /// Makes the next connection load the trust store again. This is for a server with an unknown
-    /// authority, which an administrator may add to the store.
-    pub fn reload_trust_store(&self) {
-        for (_, ring) in &*self.configs() {
-            ring.reload_trust_store();
-        }
+    /// The login for `target`. It is kept, so that the trust store of the system is not loaded for each connection.
+    fn login(&self, target: DialTarget<'_>) -> Login {
+        let source = CredentialSource {
+            secret: None,
+            tls: target.tls.cloned(),
+            proxy: target.proxy.cloned(),
+        };
+        let mut logins = self.logins.lock();
+        let known = logins.iter().find(|login| *login.source() == source);
+        known.cloned().unwrap_or_else(|| {
+            let login = Login::new(source);
+            logins.push(login.clone());
+            login
+        })
     }
+}
 
-    fn configs(&self) -> MutexGuard<'_, TlsConfigs> {
-        self.configs.lock()
+impl DialTarget<'_> {
+    fn deadline(&self) -> Deadline {
+        Deadline::after(self.timeout, &DialTimings::default())
     }
 }
 
@@ -190,44 +183,4 @@ pub async fn connect<S: AsyncRead + AsyncWrite + Unpin>(
     let tunnel = proxy::tunnel(&mut socket, address, login);
     deadline.run("waiting for the proxy", tunnel).await?;
     Ok(socket)
-}
-
-#[cfg(test)]
-mod tests {
-    use bridge_testkit::CertificateAuthority;
-
-    use super::*;
-    use crate::keys::{ClientCertificate, Trust};
-
-    #[tokio::test]
-    async fn a_tls_configuration_is_built_again_only_when_its_files_change() {
-        let authority = CertificateAuthority::new();
-        let (old, new) = (authority.client("old"), authority.client("new"));
-        let tls = Tls {
-            trust: Trust::File(authority.certificate()),
-            client: Some(ClientCertificate {
-                certificate: old.certificate.clone(),
-                key: old.key.clone(),
-            }),
-            ..Tls::default()
-        };
-        let dialer = TcpDialer::default();
-        let first = dialer.tls_config(&tls).await.unwrap();
-        let second = dialer.clone().tls_config(&tls).await.unwrap();
-        assert!(Arc::ptr_eq(&first, &second), "nothing has changed");
-        old.replace_certificate_with(&new);
-        let half = dialer.tls_config(&tls).await.unwrap();
-        assert!(Arc::ptr_eq(&first, &half), "half a pair is not used");
-        let never_valid = TcpDialer::default().tls_config(&tls).await;
-        assert!(matches!(never_valid, Err(KeyError::KeyMismatch { .. })));
-        old.replace_key_with(&new);
-        let renewed = dialer.tls_config(&tls).await.unwrap();
-        assert!(!Arc::ptr_eq(&first, &renewed), "the files have changed");
-        dialer.reload_trust_store();
-        let reloaded = dialer.tls_config(&tls).await.unwrap();
-        assert!(
-            !Arc::ptr_eq(&renewed, &reloaded),
-            "the trust store may have changed"
-        );
-    }
 }

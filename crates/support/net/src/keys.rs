@@ -2,8 +2,10 @@
 
 mod expiry;
 mod files;
+mod listener;
+mod pem;
 mod reload;
-mod ring;
+mod revocation;
 mod settings;
 mod tls;
 mod verifier;
@@ -12,20 +14,23 @@ use std::path::PathBuf;
 
 use tokio_rustls::rustls;
 
-pub use expiry::certificate_expiry;
+pub(crate) use expiry::ServerExpiry;
+pub use expiry::{CertificateExpiry, CertificateKind, EXPIRY_NOTICE};
 pub use files::FileContents;
+pub use listener::ServerCertificate;
+pub use pem::PemError;
+pub(crate) use pem::PemFile;
 pub use reload::{Reload, Reloading};
-pub use ring::KeyRing;
 pub use settings::{ClientCertificate, Password, Secret, Tls, TlsVersion, Trust};
-pub(crate) use tls::certified_key;
-pub use tls::{ServerCertificate, client_config};
+pub use tls::KeyPair;
+pub(crate) use tls::{certified_key, trusting};
 
 /// The keys that the TLS library supports, and how to make one.
 pub(crate) const SUPPORTED_KEYS: &str = "supported are RSA with 2048 to 4096 bits, P-256, P-384 and \
     Ed25519; `openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out new.key` makes a \
     new key, which needs a new certificate";
 
-/// Why the keys cannot be read.
+/// Why there are no usable credentials.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages describe the variants")]
 pub enum KeyError {
@@ -37,10 +42,12 @@ pub enum KeyError {
     Empty { path: PathBuf },
     #[error("the password in {} is not valid UTF-8", path.display())]
     NotText { path: PathBuf },
-    #[error("{} contains no certificate in PEM form", path.display())]
-    NoCertificate { path: PathBuf },
-    #[error("{} contains no private key in PEM form (PKCS #8, SEC 1 or PKCS #1)", path.display())]
-    NoKey { path: PathBuf },
+    #[error("{} {}", path.display(), error.about(path.display()))]
+    Pem { path: PathBuf, error: PemError },
+    #[error("the key is not Base64")]
+    NotBase64,
+    #[error("no OAuth 2 token from {server}: {why}")]
+    NoToken { server: String, why: String },
     #[error("the private key in {} has an unsupported type; {SUPPORTED_KEYS}", path.display())]
     Key { path: PathBuf },
     #[error(
@@ -59,11 +66,19 @@ pub enum KeyError {
     NoSystemTrust { why: String },
     #[error("TLS cannot be set up: {0}")]
     Tls(rustls::Error),
-    #[error("a defect prevented reading the keys: {0}; please report it")]
+    #[error("a defect prevented reading the credentials: {0}; please report it")]
     Defect(String),
 }
 
 impl Password {
+    /// The file of the password, if it has one.
+    pub const fn file(&self) -> Option<&PathBuf> {
+        match self {
+            Self::Text(_) => None,
+            Self::File(path) => Some(path),
+        }
+    }
+
     /// The password. `contents` has to contain its file, if it has one.
     ///
     /// # Errors

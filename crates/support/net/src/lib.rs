@@ -6,11 +6,13 @@
 //! | to find | look at |
 //! |---|---|
 //! | opening a connection: DNS, TCP, proxy, TLS | [`dial`] |
-//! | passwords, certificates, and their renewal | [`keys`] |
+//! | logging in with renewed credentials, or with the last ones that worked | [`credentials`] |
+//! | the files with passwords and certificates | [`keys`] |
 //! | requests and responses | [`http`] |
 //! | TLS, proxy and login in the configuration file | [`settings`] |
 //! | the parts of a URL | [`url`] |
 //! | a timeout that measures progress | [`Activity`] |
+//! | a limit for the size of an answer | [`AnswerLimit`] |
 //!
 //! ```no_run
 //! # use std::time::Duration;
@@ -24,6 +26,7 @@
 //! # }
 //! ```
 
+pub mod credentials;
 pub mod dial;
 pub mod http;
 pub mod keys;
@@ -31,7 +34,9 @@ pub mod settings;
 pub mod url;
 
 mod address;
+mod answer_limit;
 mod progress;
 
 pub use address::Address;
+pub use answer_limit::{AnswerLimit, AnswerTooLarge, BoundedStream};
 pub use progress::{Activity, IdleTimeout, MonitoredStream};

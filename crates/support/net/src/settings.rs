@@ -1,15 +1,16 @@
 //! The settings that many connections have: login, proxy and TLS.
 
+mod login;
 mod tls;
 
 use std::net::SocketAddr;
 
 use bridge_config::Cursor;
-use bridge_config::types::SecretFile;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-pub use self::tls::{CertificateSettings, TlsSettings, check_authorities};
+pub use self::login::{LoginSettings, OAuth2Settings, PasswordSettings, TokenSettings};
+pub use self::tls::{AuthoritySettings, CertificateSettings, TlsSettings};
 use crate::Address;
 use crate::dial::HttpProxy;
 use crate::keys::{Password, Secret};
@@ -19,28 +20,13 @@ use crate::url::{UrlError, UrlParts};
 pub(crate) const USER_INFO_REMEDY: &str = "put them into `username` and `password_file` (or `password: \
                                     ${NAME}`); write an @ in a path as %40";
 
-/// A user name and a password.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
-pub struct LoginSettings {
-    /// The user name.
-    #[schemars(length(min = 1))]
-    pub username: Option<String>,
-    /// The password; write `${NAME}` to take it from the environment. A new value of that variable needs a restart, so
-    /// use `password_file` for a password that you will renew.
-    #[schemars(length(min = 1))]
-    password: Option<Secret>,
-    /// A file that contains the password; the bridge reads it again at each connect, and ignores a newline at its end.
-    /// An MQTT session also reconnects by itself when the file changes.
-    password_file: Option<SecretFile>,
-}
-
 /// An HTTP proxy that supports `CONNECT`.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub struct ProxySettings {
     /// The URL of the proxy, for example `http://proxy.example.com:3128`.
     url: String,
     #[serde(flatten)]
-    login: LoginSettings,
+    login: PasswordSettings,
 }
 
 /// What is wrong with the URL of a proxy.
@@ -68,50 +54,12 @@ pub struct PlaintextCredentials<'a> {
     pub remedy: &'static str,
 }
 
-impl Password {
-    /// The password of a field `x`, or of its field `x_file`.
-    pub fn from_settings(text: Option<&Secret>, file: Option<&SecretFile>) -> Option<Self> {
-        let file = file.map(|file| Self::File(file.path().to_owned()));
-        file.or_else(|| text.cloned().map(Self::Text))
-    }
-}
-
-impl LoginSettings {
-    /// The password, or its file.
-    pub fn password(&self) -> Option<Password> {
-        Password::from_settings(self.password.as_ref(), self.password_file.as_ref())
-    }
-
-    /// The key of the first of `password`, `password_file` and `username` that `section` has.
-    pub fn first_key<'a>(section: &Cursor<'a>) -> Option<Cursor<'a>> {
-        let keys = ["password", "password_file", "username"].map(|name| section.key(name));
-        keys.into_iter().find(Cursor::exists)
-    }
-
-    /// Checks a login whose password needs a user name, and whose texts have at most 65,535 bytes.
-    pub fn check(&self, section: &Cursor<'_>) -> Option<(String, Option<Password>)> {
-        let password = self.password.as_ref().map(Secret::expose);
-        for (name, text) in [
-            ("username", self.username.as_deref()),
-            ("password", password),
-        ] {
-            if text.is_some_and(|text| text.len() > 65_535) {
-                section
-                    .at(name)
-                    .error("this text has more than 65535 bytes", "");
-            }
-        }
-        if let Some(key) = Self::first_key(section).filter(|_| !section.has("username")) {
-            key.error("there is a password, but no `username`", "add `username`");
-        }
-        Some((self.username.clone()?, self.password()))
-    }
-}
-
 impl ProxySettings {
     /// Checks the section `proxy`.
     pub fn check(self, section: &Cursor<'_>) -> Option<HttpProxy> {
-        let login = self.login.check(section);
+        self.login.check(section);
+        let password = self.login.password();
+        let login = self.login.username.map(|name| (name, password));
         // Basic authentication puts a colon between user name and password (RFC 7617 §2).
         if login.as_ref().is_some_and(|(name, _)| name.contains(':')) {
             let key = section.key("username");

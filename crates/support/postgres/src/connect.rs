@@ -1,21 +1,27 @@
 //! Connecting to the first host of a database that accepts writes.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bridge_core::BoxFuture;
-use bridge_net::Address;
-use bridge_net::dial::{DialError, TcpDialer};
-use bridge_net::keys::{KeyError, Password, Secret};
+use bridge_net::credentials::{Credentials, LoginError as _};
+use bridge_net::dial::{DialError, Resolver};
+use bridge_net::{Address, AnswerLimit, BoundedStream};
+use tokio::net::{TcpStream, UnixStream};
 use tokio_postgres::config::{Host, TargetSessionAttrs};
-use tokio_postgres::{Config, NoTls};
+use tokio_postgres::tls::MakeTlsConnect;
+use tokio_postgres::{Config, NoTls, SimpleQueryMessage};
 use tokio_postgres_rustls::MakeRustlsConnect;
+use tokio_util::either::Either;
+use tokio_util::task::AbortOnDropHandle;
 use tracing::debug;
 
 use crate::connection::{Connection, is_unavailable_feature, tagged};
 use crate::error::{ConnectError, tls_error};
 use crate::heartbeat::{GenerationTag, PingTarget};
-use crate::settings::{DatabasePassword, PostgresSettings};
+use crate::settings::PostgresSettings;
+use crate::socket;
 use crate::timeline::{KnownTimelines, TimelineReporter};
 
 /// How often each of several hosts is asked for its timeline.
@@ -24,6 +30,11 @@ const MONITOR_INTERVAL: Duration = Duration::from_secs(1);
 const REFUSED_MONITOR_INTERVAL: Duration = Duration::from_secs(600);
 /// How long a host may take to tell its timeline.
 const MONITOR_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The most bytes of one answer before the login has succeeded (I34).
+const MAX_LOGIN_ANSWER: usize = 1 << 20;
+
+type DatabaseStream = BoundedStream<Either<TcpStream, UnixStream>>;
 
 /// Prepares a new connection for its requests.
 pub trait Prepare: Sync {
@@ -42,7 +53,11 @@ impl Prepare for () {
 #[derive(Debug)]
 pub struct Connector {
     settings: PostgresSettings,
-    dialer: TcpDialer,
+    resolver: Resolver,
+    /// The most bytes of one answer after the login.
+    max_answer: usize,
+    /// Tries new credentials, from the first connection on.
+    renewal: OnceLock<AbortOnDropHandle<()>>,
     /// The index of the host that the next connection tries first.
     begin_with: AtomicUsize,
 }
@@ -58,9 +73,19 @@ impl Connector {
     pub fn new(settings: PostgresSettings) -> Self {
         Self {
             settings,
-            dialer: TcpDialer::default(),
+            resolver: Resolver::default(),
+            max_answer: usize::MAX,
+            renewal: OnceLock::new(),
             begin_with: AtomicUsize::new(0),
         }
+    }
+
+    /// Ends a connection on which one answer has more than `bytes`. Without this, the database is trusted after
+    /// the login.
+    #[must_use]
+    pub const fn with_max_answer(mut self, bytes: usize) -> Self {
+        self.max_answer = bytes;
+        self
     }
 
     /// The settings.
@@ -81,10 +106,22 @@ impl Connector {
         prepare: &'a dyn Prepare,
     ) -> BoxFuture<'a, Result<Connection, ConnectError>> {
         Box::pin(async move {
-            let (password, tls) = (
-                read_password(&self.settings.password).await?,
-                self.tls().await?,
-            );
+            let attempt = |credentials| self.connect_with(credentials, within, prepare);
+            let connection = self.settings.login().log_in(attempt).await?;
+            self.renewal.get_or_init(|| {
+                AbortOnDropHandle::new(tokio::spawn(renew(Self::new(self.settings.clone()))))
+            });
+            Ok(connection)
+        })
+    }
+
+    fn connect_with<'a>(
+        &'a self,
+        credentials: Arc<Credentials>,
+        within: Duration,
+        prepare: &'a dyn Prepare,
+    ) -> BoxFuture<'a, Result<Connection, ConnectError>> {
+        Box::pin(async move {
             let mut hosts = self.settings.each_host();
             let count = hosts.len();
             let timelines = &self.settings.timelines;
@@ -103,7 +140,7 @@ impl Connector {
                 _ => Duration::MAX,
             };
             let mut failed = None;
-            for (step, mut host) in hosts.into_iter().enumerate() {
+            for (step, host) in hosts.into_iter().enumerate() {
                 // Store this before the attempt: if the caller gives up, the code after the attempt
                 // does not run.
                 self.begin_with
@@ -117,13 +154,10 @@ impl Connector {
                     connector: Self::new(self.settings.clone()),
                     host: host.clone(),
                 };
-                if let Some(password) = &password {
-                    host.password(password.expose());
-                }
                 let host = tagged(host, generation.tag());
                 let opening = async {
                     let connection = tokio::select! {
-                        opened = self.open_host(host, tls.as_ref(), within, share) => opened?,
+                        opened = self.open_host(host, &credentials, within, share) => opened?,
                         () = generation.ended() => return Err(ConnectError::Unreachable {
                             why: "the connections to the database have fallen silent".to_owned(),
                         }),
@@ -158,23 +192,17 @@ impl Connector {
     }
 
     /// Opens a connection that only observes `host`.
-    async fn open_for_monitor(&self, mut host: Config) -> Result<Connection, ConnectError> {
-        let tls = self.tls().await?;
-        if let Some(password) = read_password(&self.settings.password).await? {
-            host.password(password.expose());
-        }
-        let (within, share) = (MONITOR_TIMEOUT, MONITOR_TIMEOUT);
-        self.open_host(host, tls.as_ref(), within, share).await
-    }
-
-    async fn tls(&self) -> Result<Option<MakeRustlsConnect>, ConnectError> {
-        if !self.settings.is_encrypted() {
-            return Ok(None);
-        }
-        let config = self.dialer.tls_config(&self.settings.tls).await;
-        let config = config
-            .map_err(|error| unusable(&error, "correct ca_file, certificate_file or key_file"))?;
-        Ok(Some(MakeRustlsConnect::new((*config).clone())))
+    fn open_for_monitor(&self, host: Config) -> BoxFuture<'_, Result<Connection, ConnectError>> {
+        Box::pin(async move {
+            let attempt = |credentials: Arc<Credentials>| {
+                let host = host.clone();
+                async move {
+                    self.open_host(host, &credentials, MONITOR_TIMEOUT, MONITOR_TIMEOUT)
+                        .await
+                }
+            };
+            self.settings.login().log_in(attempt).await
+        })
     }
 
     /// Connects to the one host of `config`, whose addresses divide the time `share`. The library
@@ -183,19 +211,19 @@ impl Connector {
     fn open_host<'a>(
         &'a self,
         config: Config,
-        tls: Option<&'a MakeRustlsConnect>,
+        credentials: &'a Credentials,
         within: Duration,
         share: Duration,
     ) -> BoxFuture<'a, Result<Connection, ConnectError>> {
         Box::pin(async move {
             let ([Host::Tcp(host)], []) = (config.get_hosts(), config.get_hostaddrs()) else {
-                return self.open(config, tls.cloned(), within).await;
+                return self.open(config, credentials, within).await;
             };
             let address = Address {
                 host: host.clone(),
                 port: 0,
             };
-            let found = self.dialer.resolver().resolve(&address).await;
+            let found = self.resolver.resolve(&address).await;
             let found = found.map_err(|error| ConnectError::Unreachable {
                 why: error.to_string(),
             })?;
@@ -207,7 +235,7 @@ impl Connector {
             for at in found {
                 let mut config = config.clone();
                 config.hostaddr(at.ip());
-                match tokio::time::timeout(each, self.open(config, tls.cloned(), within)).await {
+                match tokio::time::timeout(each, self.open(config, credentials, within)).await {
                     Ok(Ok(connection)) => return Ok(connection),
                     Ok(Err(error)) if !matches!(failed, ConnectError::Unusable { .. }) => {
                         failed = error;
@@ -222,25 +250,76 @@ impl Connector {
     async fn open(
         &self,
         mut config: Config,
-        tls: Option<MakeRustlsConnect>,
+        credentials: &Credentials,
         within: Duration,
     ) -> Result<Connection, ConnectError> {
-        if config.get_connect_timeout().is_none() {
-            config.connect_timeout(within);
+        let unreachable = |why: String| ConnectError::Unreachable { why };
+        if let Some(password) = credentials.secret() {
+            config.password(password.expose());
         }
-        if config.get_tcp_user_timeout().is_none() {
-            config.tcp_user_timeout(within);
-        }
-        let Some(tls) = tls else {
-            return Ok(Connection::new(config.connect(NoTls).await?));
+        let socket = socket::open(&config, within).await;
+        let socket = socket.map_err(|error| unreachable(error.to_string()))?;
+        let (limit, stream) = AnswerLimit::apply(socket, MAX_LOGIN_ANSWER);
+        let connection = if let Some(tls) = credentials.tls() {
+            let name = match config.get_hosts() {
+                [Host::Tcp(name)] => name,
+                _ => "",
+            };
+            let mut maker = MakeRustlsConnect::new((**tls).clone());
+            let tls = MakeTlsConnect::<DatabaseStream>::make_tls_connect(&mut maker, name);
+            let tls = tls.map_err(|error| unreachable(error.to_string()))?;
+            Connection::new(config.connect_raw(stream, tls).await.inspect_err(|error| {
+                if matches!(tls_error(error), Some(DialError::UnknownIssuer)) {
+                    self.settings.login().reload_trust_store();
+                }
+            })?)
+        } else {
+            Connection::new(config.connect_raw(stream, NoTls).await?)
         };
-        let connected = config.connect(tls).await.inspect_err(|error| {
-            if matches!(tls_error(error), Some(DialError::UnknownIssuer)) {
-                self.dialer.reload_trust_store();
-            }
-        });
-        Ok(Connection::new(connected?))
+        check_writes(&connection, config.get_target_session_attrs()).await?;
+        limit.begin(self.max_answer);
+        Ok(connection)
     }
+}
+
+/// Applies `target_session_attrs`, which the library does only with its own sockets.
+async fn check_writes(
+    connection: &Connection,
+    wanted: TargetSessionAttrs,
+) -> Result<(), ConnectError> {
+    let (unwanted, why) = match wanted {
+        TargetSessionAttrs::ReadWrite => ("on", "database does not allow writes"),
+        TargetSessionAttrs::ReadOnly => ("off", "database is not read only"),
+        _ => return Ok(()),
+    };
+    let answer = connection
+        .client()
+        .simple_query("SHOW transaction_read_only")
+        .await?;
+    let is_unwanted = |message: &SimpleQueryMessage| matches!(message, SimpleQueryMessage::Row(row) if row.try_get(0).ok().flatten() == Some(unwanted));
+    if answer.iter().any(is_unwanted) {
+        return Err(ConnectError::Unreachable {
+            why: why.to_owned(),
+        });
+    }
+    Ok(())
+}
+
+/// Tries new credentials at the first host that answers.
+async fn renew(connector: Connector) {
+    let trial = || async {
+        let mut refusal = None;
+        for mut host in connector.settings.each_host() {
+            host.target_session_attrs(TargetSessionAttrs::Any);
+            match tokio::time::timeout(MONITOR_TIMEOUT, connector.open_for_monitor(host)).await {
+                Ok(Ok(_)) => return Some(Ok(())),
+                Ok(Err(error)) if error.may_be_refusal() => refusal = Some(Err(error)),
+                _ => {}
+            }
+        }
+        refusal
+    };
+    connector.settings.credentials().keep_renewing(trial).await;
 }
 
 impl PingTarget for PingedHost {
@@ -294,53 +373,5 @@ async fn monitor(connector: Connector, mut host: Config, mut reporter: TimelineR
             None
         }));
         tokio::time::sleep(pause).await;
-    }
-}
-
-async fn read_password(password: &DatabasePassword) -> Result<Option<Secret>, ConnectError> {
-    let remedy = "write the password into this file, and let the bridge's user read it";
-    match password {
-        DatabasePassword::None => Ok(None),
-        DatabasePassword::Text(text) => Ok(Some(Secret::new(text.clone()))),
-        DatabasePassword::File(path) => {
-            let read = Password::File(path.clone()).read().await;
-            read.map(Some).map_err(|error| unusable(&error, remedy))
-        }
-    }
-}
-
-fn unusable(error: &KeyError, remedy: &str) -> ConnectError {
-    ConnectError::Unusable {
-        why: error.to_string(),
-        remedy: remedy.to_owned(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test]
-    async fn one_newline_at_the_end_of_a_file_is_no_part_of_the_password() {
-        let file = tempfile::NamedTempFile::new().unwrap();
-        let read = async |text: &str| {
-            std::fs::write(file.path(), text).unwrap();
-            let read = read_password(&DatabasePassword::File(file.path().to_owned())).await;
-            read.map(|password| password.unwrap().expose().to_owned())
-        };
-        for text in ["pass word", "pass word\n", "pass word\r\n"] {
-            assert_eq!(read(text).await.unwrap(), "pass word", "{text:?}");
-        }
-        assert_eq!(read("pass\n\n").await.unwrap(), "pass\n");
-        for text in ["", "\n", "\r\n"] {
-            assert!(
-                read(text)
-                    .await
-                    .unwrap_err()
-                    .to_string()
-                    .contains("is empty"),
-                "{text:?}"
-            );
-        }
     }
 }

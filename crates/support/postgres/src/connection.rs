@@ -9,9 +9,10 @@ use std::sync::Once;
 
 use futures_util::future::{join, join3};
 use parking_lot::Mutex;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_postgres::tls::TlsStream;
 use tokio_postgres::types::{ToSql, Type};
-use tokio_postgres::{Client, Config, Error, Row, SimpleQueryMessage, Socket};
+use tokio_postgres::{Client, Config, Error, Row, SimpleQueryMessage};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{debug, warn};
 
@@ -86,10 +87,15 @@ pub struct Connection {
 }
 
 impl Connection {
-    pub(crate) fn new<T>(
-        (client, connection): (Client, tokio_postgres::Connection<Socket, T>),
+    pub(crate) const fn client(&self) -> &Client {
+        &self.client
+    }
+
+    pub(crate) fn new<S, T>(
+        (client, connection): (Client, tokio_postgres::Connection<S, T>),
     ) -> Self
     where
+        S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
         T: TlsStream + Unpin + Send + 'static,
     {
         let driver = tokio::spawn(async move {

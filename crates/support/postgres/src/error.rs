@@ -3,7 +3,9 @@
 use std::error::Error as _;
 use std::time::Duration;
 
+use bridge_net::credentials::LoginError;
 use bridge_net::dial::DialError;
+use bridge_net::keys::KeyError;
 use tokio_postgres::error::SqlState;
 
 /// Why there is no connection.
@@ -57,6 +59,27 @@ impl ConnectError {
         };
         let remedy = remedy.to_owned();
         Self::Unusable { why, remedy }
+    }
+}
+
+impl From<KeyError> for ConnectError {
+    fn from(error: KeyError) -> Self {
+        let why = error.to_string();
+        let remedy = match error {
+            KeyError::NoToken { .. } => return Self::Unreachable { why },
+            KeyError::Unreadable { .. } | KeyError::Empty { .. } => {
+                "write this file, and let the bridge's user read it"
+            }
+            _ => "correct the files of the database in the configuration",
+        };
+        let remedy = remedy.to_owned();
+        Self::Unusable { why, remedy }
+    }
+}
+
+impl LoginError for ConnectError {
+    fn may_be_refusal(&self) -> bool {
+        !matches!(self, Self::TimedOut { .. })
     }
 }
 

@@ -21,6 +21,8 @@ mod section;
 #[cfg(feature = "client")]
 mod settings;
 #[cfg(feature = "client")]
+mod socket;
+#[cfg(feature = "client")]
 mod state;
 #[cfg(feature = "client")]
 mod timeline;
@@ -37,7 +39,7 @@ pub use error::{ConnectError, cause};
 pub use pool::QueryPool;
 pub use section::DatabaseSection;
 #[cfg(feature = "client")]
-pub use settings::{DatabasePassword, InvalidPostgresUrl, PostgresSettings};
+pub use settings::{InvalidPostgresUrl, PostgresSettings};
 #[cfg(feature = "client")]
 pub use state::PostgresState;
 #[cfg(not(feature = "client"))]

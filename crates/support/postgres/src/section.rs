@@ -1,17 +1,17 @@
 //! The fields of a database in the configuration file.
 
 use bridge_config::Cursor;
-use bridge_config::types::{FilePath, SecretFile};
+use bridge_config::types::SecretFile;
 use bridge_net::keys::Secret;
-use bridge_net::settings::CertificateSettings;
+use bridge_net::settings::{AuthoritySettings, CertificateSettings, OAuth2Settings};
 #[cfg(feature = "client")]
-use bridge_net::settings::{PlaintextCredentials, check_authorities};
+use bridge_net::{keys::Password, settings::PlaintextCredentials};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::PostgresSettings;
 #[cfg(feature = "client")]
-use crate::{DatabasePassword, InvalidPostgresUrl};
+use crate::InvalidPostgresUrl;
+use crate::PostgresSettings;
 
 /// How the bridge connects to a PostgreSQL database.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -28,11 +28,12 @@ pub struct DatabaseSection {
     /// needs a restart, so use `password_file` for a password that you will renew.
     #[schemars(length(min = 1))]
     password: Option<Secret>,
-    /// A file that contains the password for the database; the bridge reads it for each connection.
+    /// A file that contains the password for the database; the bridge notices a change within seconds.
     password_file: Option<SecretFile>,
-    /// A PEM file with the authorities that may have issued the certificate of the database; the
-    /// default is those that the operating system trusts.
-    ca_file: Option<FilePath>,
+    /// In place of a password: the bridge gets tokens from a server, and sends them as the password.
+    oauth2: Option<OAuth2Settings>,
+    #[serde(flatten)]
+    authorities: AuthoritySettings,
     #[serde(flatten)]
     certificate: CertificateSettings,
     /// `true` allows the bridge to send the password unencrypted over a network.
@@ -50,9 +51,8 @@ impl DatabaseSection {
     /// Checks the fields, which are in `section`.
     #[cfg(feature = "client")]
     pub fn check(self, section: &Cursor<'_>) -> Option<PostgresSettings> {
-        let ca_file = self
-            .ca_file
-            .filter(|file| check_authorities(&section.at("ca_file"), file).is_some());
+        let trusted = self.authorities.check(section);
+        OAuth2Settings::check(self.oauth2.as_ref(), section);
         let certificate = self.certificate.check(section);
         let url = self.url.or_else(|| section.missing::<Self, _>("url"))?;
         let field = section.at("url");
@@ -65,20 +65,14 @@ impl DatabaseSection {
             }
             other => other,
         });
-        let password = match (self.password_file, self.password) {
-            (Some(file), _) => DatabasePassword::File(file.path().to_owned()),
-            (None, Some(text)) => DatabasePassword::Text(text.expose().to_owned()),
-            (None, None) => DatabasePassword::None,
-        };
-        let mut settings = field.accept(parsed, "")?.with_password(password);
-        if let Some(file) = ca_file {
-            settings = settings.with_ca_file(file.0);
-        }
-        if let Some(certificate) = certificate {
-            settings = settings.with_client_certificate(certificate);
-        }
+        let password = Password::from_settings(self.password.as_ref(), self.password_file.as_ref());
+        let token = self.oauth2.as_ref().and_then(OAuth2Settings::secret);
+        let mut settings = field.accept(parsed, "")?;
+        settings.password = token.or(password.map(Into::into));
+        (settings.tls.trust, settings.tls.revocations) = (trusted.trust, trusted.revocations);
+        settings.tls.client = certificate;
         if !settings.is_encrypted() && section.is_valid() {
-            for name in ["ca_file", "certificate_file"] {
+            for name in ["ca_file", "crl_file", "certificate_file"] {
                 section.no_effect(name, "the connection to the database is not encrypted");
             }
         }

@@ -4,6 +4,7 @@ use std::fmt;
 use std::path::PathBuf;
 
 use bridge_net::Address;
+use bridge_net::credentials::{CredentialSource, CredentialStore, Login, SecretSource};
 use bridge_net::keys::{ClientCertificate, Tls, Trust};
 use tokio_postgres::Config;
 use tokio_postgres::config::{ChannelBinding, Host, SslMode, TargetSessionAttrs};
@@ -12,33 +13,14 @@ use crate::error::cause;
 use crate::heartbeat::Heartbeats;
 use crate::timeline::KnownTimelines;
 
-/// Where the password of the database's user comes from.
-#[derive(Clone, PartialEq, Eq)]
-pub enum DatabasePassword {
-    /// No password: the server authenticates the user in another way.
-    None,
-    /// The password itself.
-    Text(String),
-    /// A file with the password. It is read for each connection.
-    File(PathBuf),
-}
-
-impl fmt::Debug for DatabasePassword {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::None => f.write_str("None"),
-            Self::Text(_) => f.write_str("Text(…)"),
-            Self::File(path) => f.debug_tuple("File").field(path).finish(),
-        }
-    }
-}
-
 /// How to reach a database.
 #[derive(Clone, PartialEq, Eq)]
 pub struct PostgresSettings {
     pub(crate) config: Config,
-    pub(crate) password: DatabasePassword,
+    pub(crate) password: Option<SecretSource>,
     pub(crate) tls: Tls,
+    /// Clones share this, so a password that one of them has used is known to all.
+    credentials: CredentialStore,
     /// Clones share this, so the lease, the queue and the trail use the same primary.
     pub(crate) timelines: KnownTimelines,
     /// Clones share this too, so their connections are replaced together.
@@ -135,7 +117,8 @@ impl PostgresSettings {
         }
         Ok(Self {
             config,
-            password: DatabasePassword::None,
+            password: None,
+            credentials: CredentialStore::default(),
             tls: Tls {
                 // `sslnegotiation=direct` needs this; the older negotiation ignores it.
                 alpn: vec!["postgresql".to_owned()],
@@ -146,9 +129,10 @@ impl PostgresSettings {
         })
     }
 
-    /// Sets the password.
-    pub fn with_password(mut self, password: DatabasePassword) -> Self {
-        self.password = password;
+    /// Sets the password, or the token in its place.
+    pub fn with_password(mut self, password: impl Into<SecretSource>) -> Self {
+        self.password = Some(password.into());
+        self.credentials = CredentialStore::default();
         self
     }
 
@@ -164,9 +148,18 @@ impl PostgresSettings {
         self
     }
 
-    /// The certificate that the bridge shows to the database, if there is one.
-    pub const fn client_certificate(&self) -> Option<&ClientCertificate> {
-        self.tls.client.as_ref()
+    /// The credentials in use.
+    pub const fn credentials(&self) -> &CredentialStore {
+        &self.credentials
+    }
+
+    pub(crate) fn login(&self) -> Login {
+        let source = CredentialSource {
+            secret: self.password.clone(),
+            tls: self.is_encrypted().then(|| self.tls.clone()),
+            proxy: None,
+        };
+        self.credentials.login(CredentialStore::SERVER, source)
     }
 
     /// The hosts with their ports. The host of a Unix socket is its folder.
@@ -253,7 +246,7 @@ impl PostgresSettings {
     /// Whether a password would be sent unencrypted to another machine. Only the author of the
     /// configuration may allow this.
     pub(crate) fn sends_password_in_plain(&self) -> bool {
-        !self.is_encrypted() && self.password != DatabasePassword::None && !is_local(&self.config)
+        !self.is_encrypted() && self.password.is_some() && !is_local(&self.config)
     }
 }
 
@@ -342,6 +335,8 @@ fn is_near(host: &Host) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use bridge_net::keys::{Password, Secret};
+
     use super::*;
 
     fn refused(url: &str) -> String {
@@ -427,7 +422,7 @@ mod tests {
     #[test]
     fn neither_display_nor_debug_shows_a_password() {
         let settings = PostgresSettings::parse("postgres://bridge@a:1,b:2/leases").unwrap();
-        let settings = settings.with_password(DatabasePassword::Text("s3cr3t".to_owned()));
+        let settings = settings.with_password(Password::Text(Secret::new("s3cr3t".to_owned())));
         assert_eq!(settings.to_string(), "PostgreSQL at a:1,b:2/leases");
         assert!(!format!("{settings:?}").contains("s3cr3t"));
     }
@@ -436,7 +431,7 @@ mod tests {
     fn an_unencrypted_password_to_another_machine_is_detected() {
         let settings = |url| {
             let settings = PostgresSettings::parse(url).unwrap();
-            settings.with_password(DatabasePassword::File("/run/secrets/db".into()))
+            settings.with_password(Password::File("/run/secrets/db".into()))
         };
         assert!(settings("postgres://u@db/x?sslmode=disable").sends_password_in_plain());
         assert!(!settings("postgres://u@db/x").sends_password_in_plain());

@@ -2,15 +2,15 @@
 
 use std::fmt;
 
-use bridge_net::keys::ClientCertificate;
+use bridge_net::credentials::CredentialStore;
 
 /// The settings of a database. This program cannot connect to one, so the type has no value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PostgresSettings {}
 
 impl PostgresSettings {
-    /// The certificate with which the bridge logs in.
-    pub const fn client_certificate(&self) -> Option<&ClientCertificate> {
+    /// The credentials in use.
+    pub const fn credentials(&self) -> &CredentialStore {
         match *self {}
     }
 }

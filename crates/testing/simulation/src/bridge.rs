@@ -564,6 +564,7 @@ impl Bridge {
             limits: bridge_service::LimitSettings::default(),
             memory: bridge_core::MemoryBudget::default().with_cache_limit(cache_limit),
             session_ids: self.session_ids.clone(),
+            files: std::collections::BTreeMap::new(),
             removed: self.removed.clone(),
             store,
             trail: None,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bridge_core::{Answer, BoxFuture, Clock, Outgoing, Permit};
 use tokio::time::Instant;
 
+use crate::credentials::CredentialStore;
 use crate::{
     BatchSink, BatchSlot, LinkFault, ProbeOptions, ProbeReport, ReceiverSource, Roles, Sender,
     Session, SessionInfo, SessionReader, SessionSettings, SessionState, SessionUse, SessionWriter,
@@ -23,19 +24,17 @@ pub struct BatchSession<T: Transport> {
 impl<T: Transport> Session for BatchSession<T> {
     fn info(&self, _: Roles) -> SessionInfo {
         let description = self.transport.description();
-        let own = self
-            .settings
-            .tls
-            .as_ref()
-            .and_then(|tls| tls.client.as_ref());
         SessionInfo {
             transport: description.name,
             urls: self.settings.urls().map(ToString::to_string).collect(),
             group: self.transport.group(&self.settings),
             keeps_messages: self.transport.keeps_messages(&self.settings),
-            certificate_file: own.map(|files| files.certificate.clone()),
             ..SessionInfo::default()
         }
+    }
+
+    fn credentials(&self) -> Option<&CredentialStore> {
+        Some(&self.settings.credentials)
     }
 
     fn keeps(&self, side: Side, usage: &SessionUse, new: (&dyn Session, &SessionUse)) -> bool {

@@ -4,7 +4,7 @@ use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Backoff, Clock, Outage};
+use bridge_core::{Backoff, BoxFuture, Clock, Outage};
 use futures_util::FutureExt as _;
 use parking_lot::{Mutex, MutexGuard};
 use tracing::{info, warn};
@@ -83,6 +83,18 @@ impl Health {
         let mut outage = self.history().outage.clone()?;
         outage.next_attempt.take_if(|at| *at < self.clock.wall());
         Some(outage)
+    }
+
+    /// Renews the credentials of the session for ever. While it is connected, new ones get a `trial`.
+    pub(crate) async fn renew_credentials<'a>(
+        &self,
+        trial: impl Fn() -> Option<BoxFuture<'a, Result<(), LinkFault>>>,
+    ) {
+        let in_time = || async {
+            let trial = self.counts().connected.then(&trial).flatten()?;
+            Some(self.settings.connect_in_time(without_panic(trial)).await)
+        };
+        self.settings.credentials.keep_renewing(in_time).await;
     }
 
     /// The session has a connection, and begins to send or receive.

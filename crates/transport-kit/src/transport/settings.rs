@@ -8,7 +8,8 @@ use bridge_net::IdleTimeout;
 use bridge_net::dial::{DialTarget, HttpProxy, MaybeTlsStream, TcpDialer};
 use tokio::time::timeout;
 
-use crate::keys::{Password, Secret, Tls};
+use crate::credentials::{CredentialSource, CredentialStore, Credentials, Login, SecretSource};
+use crate::keys::{Secret, Tls};
 use crate::{Address, LinkFault, UrlScheme};
 
 /// The settings of one session. A reload reconnects the session if they change.
@@ -32,6 +33,8 @@ pub struct SessionSettings<O: ?Sized = dyn fmt::Debug + Send + Sync> {
     pub proxy: Option<HttpProxy>,
     /// Opens the connections of the session.
     pub dialer: TcpDialer,
+    /// The credentials in use, which all connections of the session share: see [`Self::login`].
+    pub credentials: CredentialStore,
     /// Whether credentials may cross a network unencrypted.
     pub allow_plaintext_credentials: bool,
     /// How long it may take to connect and log in.
@@ -87,6 +90,7 @@ impl<O> SessionSettings<O> {
             tls: scheme.encrypted.then(Tls::default),
             proxy: None,
             dialer: TcpDialer::default(),
+            credentials: CredentialStore::default(),
             allow_plaintext_credentials: false,
             connect_timeout: Duration::from_secs(10),
             answer_timeout: Duration::from_secs(20),
@@ -114,7 +118,7 @@ impl<O: ?Sized> SessionSettings<O> {
         }
     }
 
-    /// Connects to the server of the URL, within `connect_timeout`.
+    /// Connects to the server of the URL, within `connect_timeout`. This is for a protocol without a [login](Self::login).
     ///
     /// # Errors
     /// The server cannot be reached, or the TLS handshake fails.
@@ -122,33 +126,43 @@ impl<O: ?Sized> SessionSettings<O> {
         Ok(self.dialer.dial(self.dial_target()).await?)
     }
 
-    /// Like [`SessionSettings::dial`], for another server of the same system.
+    /// The login with `secret` and with the client certificate of the session. [`Login::log_in`] renews both, and
+    /// falls back to the last ones that worked.
+    pub fn login(&self, secret: Option<SecretSource>) -> Login {
+        self.login_for(CredentialStore::SERVER, secret)
+    }
+
+    /// Like [`Self::login`], for a session that has several secrets.
+    pub fn login_for(&self, purpose: &'static str, secret: Option<SecretSource>) -> Login {
+        let source = CredentialSource {
+            secret,
+            tls: self.tls.clone(),
+            proxy: self.proxy.clone(),
+        };
+        self.credentials.login(purpose, source)
+    }
+
+    /// Connects to a server of the session, with `credentials` from `login`.
     ///
     /// # Errors
     /// The server cannot be reached, or the TLS handshake fails.
-    pub async fn dial_at(&self, address: &Address) -> Result<MaybeTlsStream, LinkFault> {
+    pub async fn dial_at(
+        &self,
+        address: &Address,
+        login: &Login,
+        credentials: &Credentials,
+    ) -> Result<MaybeTlsStream, LinkFault> {
         let target = DialTarget {
             address,
             ..self.dial_target()
         };
-        Ok(self.dialer.dial(target).await?)
+        Ok(self.dialer.dial_with(target, login, credentials).await?)
     }
 
     /// Whether a connection to `address` leaves this machine, also if only to the proxy.
     pub fn crosses_network(&self, address: &Address) -> bool {
         let proxy = self.proxy.as_ref();
         !address.is_loopback() || proxy.is_some_and(|proxy| !proxy.address.is_loopback())
-    }
-
-    /// The current value of a password. If it is in a file, the file is read now.
-    ///
-    /// # Errors
-    /// The file is unreadable, empty or not UTF-8.
-    pub async fn secret(&self, password: Option<Password>) -> Result<Option<Secret>, LinkFault> {
-        match password {
-            Some(password) => Ok(Some(password.read().await?)),
-            None => Ok(None),
-        }
     }
 
     /// Waits for `answer`, at most for `answer_timeout`.

@@ -98,7 +98,8 @@ impl ProbeClient {
 
     /// Opens a connection, and sends no CONNECT.
     pub(super) async fn reach(&mut self) -> Result<(), DisconnectReason> {
-        let opened = self.connector.open().await;
+        let credentials = self.connector.login().current().await?;
+        let opened = self.connector.open(&credentials).await;
         self.steps = self.connector.steps().taken();
         opened.map(drop)
     }
@@ -121,7 +122,9 @@ impl ProbeClient {
             acknowledges: clean_start.then(|| Arc::clone(&self.line)),
         };
         let began = Instant::now();
-        let opening = MqttConnection::open(&self.line, options, &mut self.connector, watcher);
+        let credentials = self.connector.login().current().await?;
+        let opening =
+            MqttConnection::open(&self.line, options, &self.connector, &credentials, watcher);
         let opened = Box::pin(opening).await;
         self.steps = self.connector.steps().taken();
         let (connection, accepted) = opened?;

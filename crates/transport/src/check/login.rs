@@ -10,8 +10,8 @@ use bridge_transport_kit::ProbeReport;
 
 use super::client::ProbeClient;
 use super::findings;
-use crate::SessionConfig;
 use crate::connection::DisconnectReason;
+use crate::{MqttLogin, SessionConfig};
 
 /// Returns the settings that have worked, and the answer of the broker. Otherwise `report` says why
 /// there are none.
@@ -22,7 +22,9 @@ pub(super) async fn log_in(
     report: &mut ProbeReport,
 ) -> Option<(SessionConfig, ConnAck)> {
     let tls = own.brokers.first.tls.as_ref();
-    if spares_bridge && (own.credentials.is_some() || tls.is_some_and(|tls| tls.client.is_some())) {
+    if spares_bridge
+        && (own.login != MqttLogin::default() || tls.is_some_and(|tls| tls.client.is_some()))
+    {
         let mut client = ProbeClient::new(own.clone());
         match client.reach().await {
             Ok(()) => skip(report, "some brokers allow one connection for each login"),

@@ -1,30 +1,34 @@
-//! Chooses the next broker of a session, opens connections with the current keys, and says when to
-//! reconnect because of new keys or the preferred broker.
+//! Chooses the next broker of a session, opens connections, and says when to reconnect because of new
+//! credentials or the preferred broker.
 
+use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::Clock;
+use bridge_mqtt::Authentication;
+use bridge_net::credentials::{CredentialSource, CredentialStore, Credentials, Login};
 use bridge_net::dial::{DialTimings, Resolver};
-use bridge_net::keys::KeyRing;
+use bridge_net::keys::{KeyError, Secret};
 use tokio::time::sleep;
 use tracing::{debug, info, warn};
 
+use super::SharedClient;
 use super::close_cause::CloseCause;
 use super::failover::Failover;
+use crate::config::{SAS_RENEWAL, sas_token};
 use crate::connection::DisconnectReason;
 use crate::dial::gate::ConnectionPermit;
-use crate::dial::keys::{KeyError, KeySources, Keys};
 use crate::dial::{self, BrokerStream, DialOptions};
 use crate::role::ConnectionRole;
 use crate::stats::{ConnectedGuard, Counters};
-use crate::{Endpoint, SessionConfig, Trust};
+use crate::{Endpoint, SecretForm, SessionConfig, Trust};
 
-/// How often the key files are checked. They are read and compared, because Kubernetes changes a
-/// mounted folder through a symlink, and a file watch would not notice this.
-const KEY_CHECK_INTERVAL: Duration = Duration::from_secs(2);
-/// The delay before changed files are read a second time.
-const KEY_RECHECK_DELAY: Duration = Duration::from_millis(200);
+/// How often a connected session asks whether the certificate of its broker should be looked at again.
+const HANDSHAKE_CHECK_INTERVAL: Duration = Duration::from_hours(1);
+
+/// The password and the enhanced authentication of a CONNECT.
+pub(crate) type SecretFields = (Option<Vec<u8>>, Option<Authentication>);
 
 /// The brokers of a session, and how to connect to them.
 #[derive(Debug)]
@@ -38,6 +42,7 @@ pub(crate) struct BrokerConnector {
 #[derive(Debug)]
 struct ConnectContext {
     config: Arc<SessionConfig>,
+    login: Login,
     role: ConnectionRole,
     clock: Arc<dyn Clock>,
     counters: Arc<Counters>,
@@ -49,26 +54,16 @@ struct ConnectContext {
 /// The state for one broker that is kept between attempts.
 #[derive(Debug)]
 struct BrokerState {
-    ring: KeyRing<Keys>,
     resolver: Resolver,
     /// Whether a CONNECT to this broker has the bridge bit.
     bridge_bit: bool,
 }
 
-/// An open stream to a broker.
-#[derive(Debug)]
-pub(crate) struct OpenedStream {
-    /// The stream of MQTT bytes.
-    pub(crate) stream: BrokerStream,
-    /// The keys with which it was opened.
-    pub(crate) keys: Arc<Keys>,
-}
-
 /// Why a session should reconnect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ReconnectCause {
-    /// The keys have changed.
-    Keys,
+    /// The credentials have changed, or have expired.
+    Credentials,
     /// The preferred broker is available again.
     FailBack,
 }
@@ -90,11 +85,17 @@ impl BrokerConnector {
                  and anyone on the network path can pose as the broker"
             );
         }
-        let credentials = config.credentials.as_ref();
+        let source = CredentialSource {
+            secret: config.login.secret.clone(),
+            tls: config.brokers.iter().find_map(|broker| broker.tls.clone()),
+            proxy: config
+                .brokers
+                .iter()
+                .find_map(|broker| broker.proxy.clone()),
+        };
         let brokers = config.brokers.iter();
         let states: Vec<_> = brokers
-            .map(|broker| BrokerState {
-                ring: KeySources::new(broker, credentials).into_ring(),
+            .map(|_| BrokerState {
                 resolver: Resolver::default(),
                 bridge_bit: config.bridge_bit,
             })
@@ -103,6 +104,7 @@ impl BrokerConnector {
             failover: Failover::new(states.len(), config.brokers.fail_back),
             states,
             context: ConnectContext {
+                login: config.credentials.login(CredentialStore::SERVER, source),
                 config,
                 role,
                 clock,
@@ -146,16 +148,39 @@ impl BrokerConnector {
         &self.context.pass
     }
 
+    pub(crate) const fn login(&self) -> &Login {
+        &self.context.login
+    }
+
+    /// How a CONNECT carries the secret of `credentials`.
+    pub(crate) fn secret_fields(
+        &self,
+        credentials: &Credentials,
+    ) -> Result<SecretFields, KeyError> {
+        let bytes = |secret: &Secret| secret.expose().as_bytes().to_vec();
+        let Some(secret) = credentials.secret() else {
+            return Ok((None, None));
+        };
+        Ok(match &self.context.config.login.form {
+            SecretForm::Password => (Some(bytes(secret)), None),
+            SecretForm::Authentication { method } => (None, Some(authentication(method, secret))),
+            SecretForm::SasToken { resource } => {
+                let token = sas_token(resource, secret, self.context.clock.wall());
+                (Some(bytes(&token.ok_or(KeyError::NotBase64)?)), None)
+            }
+        })
+    }
+
     /// Opens a stream to the current broker.
-    pub(crate) async fn open(&mut self) -> Result<OpenedStream, DisconnectReason> {
+    pub(crate) async fn open(
+        &self,
+        credentials: &Credentials,
+    ) -> Result<BrokerStream, DisconnectReason> {
         let at = self.failover.at();
         let Some(state) = self.states.get(at) else {
             return Err(KeyError::Defect(format!("there is no broker {at}")).into());
         };
-        let way = self.context.open(at, state).await?;
-        let expiry = way.keys.certificate_expiry;
-        self.context.counters.certificate_expiry.set(expiry);
-        Ok(way)
+        self.context.open(at, state, credentials).await
     }
 
     /// Whether the next CONNECT has the bridge bit.
@@ -221,32 +246,35 @@ impl BrokerConnector {
         }
     }
 
-    /// Completes when the session should reconnect, and logs the reason.
-    pub(crate) async fn reconnect_due(&mut self) -> ReconnectCause {
-        let at = self.failover.at();
-        let broker = self.context.endpoint(at).to_string();
-        let look_back = self.failover.next_failback_check().is_some();
-        let renewal = if look_back && let Some((first, rest)) = self.states.split_first() {
-            let state = rest.get(at.saturating_sub(1));
-            tokio::select! {
-                () = self.context.keys_changed(at, state) => ReconnectCause::Keys,
-                () = self.context.preferred_reachable(&mut self.failover, first) => ReconnectCause::FailBack,
-            }
-        } else {
-            self.context.keys_changed(at, self.states.get(at)).await;
-            ReconnectCause::Keys
+    /// Completes when the session should reconnect, and logs the reason. The connection of `line` was
+    /// opened with `credentials`.
+    pub(crate) async fn reconnect_due(
+        &mut self,
+        line: &SharedClient,
+        credentials: Arc<Credentials>,
+    ) -> ReconnectCause {
+        let (at, context) = (self.failover.at(), &self.context);
+        let broker = context.endpoint(at).to_string();
+        let Some((first, state)) = self.states.first().zip(self.states.get(at)) else {
+            return pending().await;
+        };
+        let renewal = tokio::select! {
+            biased;
+            () = context.renew_credentials(line, credentials) => ReconnectCause::Credentials,
+            () = context.preferred_reachable(&mut self.failover, first) => ReconnectCause::FailBack,
+            never = context.watch_certificate(at, state) => never,
         };
         if renewal == ReconnectCause::FailBack {
             self.failover.fail_back_now();
         }
         let config = &self.context.config;
         match renewal {
-            ReconnectCause::Keys => info!(
+            ReconnectCause::Credentials => info!(
                 event = "session_keys_renewed",
                 session = %config.name,
                 role = self.context.role.name(),
                 broker,
-                "the password or the TLS files have changed: reconnecting with the new ones"
+                "the credentials or the TLS files have changed, or the token has expired: reconnecting"
             ),
             ReconnectCause::FailBack => info!(
                 event = "session_fails_back",
@@ -267,12 +295,12 @@ impl ConnectContext {
         brokers.iter().nth(at).unwrap_or(&brokers.first)
     }
 
-    async fn open(&self, at: usize, state: &BrokerState) -> Result<OpenedStream, DisconnectReason> {
-        let endpoint = self.endpoint(at);
-        let BrokerState { ring, resolver, .. } = state;
-        let keys = ring
-            .take(|error| self.log_key_error(endpoint, error))
-            .await?;
+    async fn open(
+        &self,
+        at: usize,
+        state: &BrokerState,
+        credentials: &Credentials,
+    ) -> Result<BrokerStream, DisconnectReason> {
         let overrides = DialOptions {
             within: self.config.connect_timeout,
             max_packet_size: self.config.largest_frame(),
@@ -281,35 +309,65 @@ impl ConnectContext {
             network: self.config.network.clone(),
             steps: self.steps.clone(),
         };
-        let stream = dial::connect(endpoint, &keys, resolver, overrides).await;
+        let stream =
+            dial::connect(self.endpoint(at), credentials, &state.resolver, overrides).await;
         if matches!(&stream, Err(error) if error.has_unknown_issuer()) {
-            ring.reload_trust_store();
+            self.login.reload_trust_store();
         }
-        Ok(OpenedStream {
-            stream: stream?,
-            keys,
-        })
+        Ok(stream?)
     }
 
-    /// Completes when the files contain other keys than those in use.
-    async fn keys_changed(&self, at: usize, state: Option<&BrokerState>) {
-        let endpoint = self.endpoint(at);
-        let ring = state.map(|state| &state.ring);
-        let Some(ring) = ring.filter(|ring| ring.has_files()) else {
-            return std::future::pending().await;
-        };
+    /// Opens a stream, and closes it before the CONNECT.
+    async fn reach(&self, at: usize, state: &BrokerState) -> Result<(), DisconnectReason> {
+        let credentials = self.login.current().await?;
+        self.open(at, state, &credentials).await.map(drop)
+    }
+
+    /// Sends new tokens on the open connection, if the login has a method. Completes when the credentials
+    /// need a new connection.
+    async fn renew_credentials(&self, line: &SharedClient, mut in_use: Arc<Credentials>) {
+        let form = &self.config.login.form;
+        let mut sas_renewal = std::pin::pin!(sleep(SAS_RENEWAL));
         loop {
-            sleep(if ring.is_unconfirmed() {
-                KEY_RECHECK_DELAY
-            } else {
-                KEY_CHECK_INTERVAL
-            })
-            .await;
-            let log_key_error = |error: &KeyError| self.log_key_error(endpoint, error);
-            if ring.renewed(log_key_error).await {
+            // Some brokers keep the connection after the token has expired, and refuse each message (I35).
+            // A source stays connected for as long as its broker allows.
+            let expired = async {
+                in_use.expired().await;
+                self.role.until_publishes(true).await;
+            };
+            let next = tokio::select! {
+                biased;
+                () = line.authenticated.notified() => {
+                    self.login.accepted(&in_use);
+                    continue;
+                }
+                next = self.login.next(&in_use) => next,
+                () = expired => return,
+                () = &mut sas_renewal, if matches!(form, SecretForm::SasToken { .. }) => return,
+            };
+            let (SecretForm::Authentication { method }, Some(token), true) =
+                (form, next.secret(), next.has_same_connection(&in_use))
+            else {
                 return;
+            };
+            line.with_client(|client, now| {
+                client.reauthenticate(&authentication(method, token), now);
+            });
+            in_use = next;
+        }
+    }
+
+    /// Never completes. See [`Login::take_due_handshake`].
+    async fn watch_certificate(&self, at: usize, state: &BrokerState) -> ReconnectCause {
+        while self.endpoint(at).tls.is_some() {
+            sleep(HANDSHAKE_CHECK_INTERVAL).await;
+            if self.login.take_due_handshake()
+                && let Err(reason) = self.reach(at, state).await
+            {
+                debug!(session = %self.config.name, %reason, "cannot look at the certificate of the broker");
             }
         }
+        pending().await
     }
 
     /// Completes when the preferred broker can be reached again. The first check is after the time
@@ -317,8 +375,8 @@ impl ConnectContext {
     async fn preferred_reachable(&self, failover: &mut Failover, state: &BrokerState) {
         while let Some(when) = failover.next_failback_check() {
             sleep(when.saturating_sub(self.clock.monotonic())).await;
-            match self.open(0, state).await {
-                Ok(way) => return drop(way),
+            match self.reach(0, state).await {
+                Ok(()) => return,
                 Err(disconnect_reason) => debug!(
                     session = %self.config.name,
                     role = self.role.name(),
@@ -329,18 +387,14 @@ impl ConnectContext {
             }
             failover.preferred_unavailable(self.clock.monotonic());
         }
-        std::future::pending::<()>().await;
+        pending::<()>().await;
     }
+}
 
-    fn log_key_error(&self, broker: &Endpoint, error: &KeyError) {
-        warn!(
-            event = "session_keys_not_renewed",
-            session = %self.config.name,
-            role = self.role.name(),
-            %broker,
-            reason = %error,
-            "cannot use the changed password or TLS files: the old ones stay in use"
-        );
+fn authentication(method: &str, token: &Secret) -> Authentication {
+    Authentication {
+        method: method.to_owned(),
+        data: token.expose().as_bytes().to_vec(),
     }
 }
 

@@ -6,9 +6,9 @@ use std::time::Duration;
 use bridge_core::{DisconnectClass, ReasonCode};
 use bridge_mqtt::{ConnAck, Disconnect, ProtocolViolation};
 use bridge_net::dial::is_closed;
+use bridge_net::keys::KeyError;
 
 use crate::dial::EndpointError;
-use crate::dial::keys::KeyError;
 
 /// A reason code with the reason string of the broker, if it sent one.
 pub(crate) type BrokerReason = (ReasonCode, Option<String>);
@@ -25,6 +25,9 @@ pub(crate) enum DisconnectReason {
     /// MQTT 5 §3.2.2.2.
     #[error("the broker refused the connection: {}{}", broker_reason(.0), remedy(.0.0))]
     Refused(BrokerReason),
+    /// MQTT 5 §4.12.1.
+    #[error("the broker refused the renewed token: {}", broker_reason(.0))]
+    RenewalRefused(BrokerReason),
     /// MQTT 5 §3.14.
     #[error("the broker disconnected: {}", broker_reason(.0))]
     Disconnected(BrokerReason),
@@ -39,7 +42,7 @@ pub(crate) enum DisconnectReason {
     /// The broker cannot be reached.
     #[error(transparent)]
     Unreachable(#[from] EndpointError),
-    /// The password or the TLS files cannot be used.
+    /// There are no usable credentials.
     #[error(transparent)]
     Keys(#[from] KeyError),
     /// The broker closed the connection and gave no reason.
@@ -123,7 +126,7 @@ impl DisconnectReason {
     pub(crate) const fn concerns_the_connection(&self) -> bool {
         match self {
             Self::Disconnected((code, _)) => matches!(code.get(), 0x8B | 0x8D | 0x8E | 0xA0),
-            Self::Redirected { .. } => true,
+            Self::Redirected { .. } | Self::RenewalRefused(_) => true,
             _ => false,
         }
     }
@@ -164,8 +167,16 @@ impl DisconnectReason {
             Self::Unreachable(error) => error.is_unreachable(),
             // "Server unavailable", from a broker that starts or stops.
             Self::Refused((code, _)) => code.get() == 0x88,
-            Self::ClosedUnanswered | Self::NoConnAck => true,
+            Self::ClosedUnanswered | Self::NoConnAck | Self::Keys(KeyError::NoToken { .. }) => true,
             _ => self.is_unexplained() || self.is_outage(),
+        }
+    }
+
+    /// Whether an attempt with other credentials might have worked.
+    pub(crate) fn may_concern_the_login(&self) -> bool {
+        match self {
+            Self::Unreachable(error) => !error.is_unreachable() || error.has_reached_server(),
+            _ => !self.refuses_version(),
         }
     }
 
@@ -209,6 +220,7 @@ const fn remedy(code: ReasonCode) -> &'static str {
         }
         0x85 => "; the broker does not accept this client_id",
         0x86 | 0x87 => "; are user name and password right, and may this client connect?",
+        0x8C => "; the broker does not know this authentication_method",
         _ => "",
     }
 }

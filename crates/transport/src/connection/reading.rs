@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 
 use bridge_core::ConnectionLimits;
-use bridge_mqtt::{Bottleneck, ClientEvent, ConnectionParams, ProtocolViolation};
+use bridge_mqtt::{Bottleneck, ClientEvent, ConnectionParams, Disconnect, ProtocolViolation};
 use bytes::BytesMut;
 use tokio::time::Instant;
 use tokio_util::io::poll_read_buf;
@@ -158,7 +158,24 @@ impl<R: MessageHandler> MqttConnection<R> {
         self.history.has_unconfirmed_ack = false;
         match event {
             ClientEvent::Connected(params) => self.connected(*params),
+            ClientEvent::Refused(connack) if self.line.lock().is_reauthenticating() => {
+                return Err(DisconnectReason::RenewalRefused((
+                    connack.code,
+                    connack.reason_string,
+                )));
+            }
             ClientEvent::Refused(connack) => return Err(DisconnectReason::refused(*connack)),
+            // These codes would otherwise be taken for the refusal of a message (I35).
+            ClientEvent::Disconnected(Disconnect {
+                code,
+                reason_string,
+                ..
+            }) if matches!(code.get(), 0x86 | 0x87 | 0x8C)
+                && self.line.lock().is_reauthenticating() =>
+            {
+                return Err(DisconnectReason::RenewalRefused((code, reason_string)));
+            }
+            ClientEvent::Authenticated => self.line.authenticated.notify_waiters(),
             ClientEvent::Disconnected(disconnect) => {
                 return Err(DisconnectReason::disconnected(disconnect));
             }

@@ -41,6 +41,8 @@ pub(crate) struct SharedClient {
     pub(super) fragments: AtomicU64,
     /// Notified when the broker has sent something, and when the connection has ended.
     pub(crate) activity: Notify,
+    /// Notified when the broker has accepted a renewed token.
+    pub(super) authenticated: Notify,
     /// Whether the connection is being read at the moment.
     pub(crate) listening: AtomicBool,
 }
@@ -101,6 +103,7 @@ impl SharedClient {
             received_count: AtomicU64::new(0),
             fragments: AtomicU64::new(0),
             activity: Notify::new(),
+            authenticated: Notify::new(),
             listening: AtomicBool::new(true),
         }
     }

@@ -78,8 +78,6 @@ pub(crate) enum EndpointFault {
     },
     #[error("the lease has ended: the session must not send anything")]
     Fenced,
-    #[error("a defect: the keys for TLS are missing; please report it")]
-    NoTlsKeys,
 
     // === another kind of server answers ===
     #[error("this port expects TLS; use mqtts:// or wss://")]

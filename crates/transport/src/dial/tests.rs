@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Name, SystemClock};
+use bridge_net::credentials::{CredentialSource, Login};
 use bridge_testkit::{
     CertificateAuthority, CertifiedKeyFiles, PortLease, ScriptedBroker, ScriptedPermit, TlsFront,
     TunnelProxy, WebSocketFront, wait_until,
@@ -13,7 +14,6 @@ use tokio::net::TcpListener;
 
 use super::*;
 use crate::dial::gate::PermitGate;
-use crate::dial::keys::KeySources;
 use crate::{
     Address, ClientCertificate, Network, Password, Secret, Tls, TlsVersion, Trust, WebSocket,
 };
@@ -62,6 +62,15 @@ fn proving(authority: &CertificateAuthority, client: &CertifiedKeyFiles) -> Tls 
     }
 }
 
+async fn credentials(endpoint: &Endpoint) -> Arc<Credentials> {
+    let source = CredentialSource {
+        secret: None,
+        tls: endpoint.tls.clone(),
+        proxy: endpoint.proxy.clone(),
+    };
+    Login::new(source).current().await.unwrap()
+}
+
 async fn dial(endpoint: &Endpoint) -> Result<BrokerStream, EndpointError> {
     dial_with(ConnectionPermit::default(), endpoint).await
 }
@@ -70,11 +79,7 @@ async fn dial_with(
     pass: ConnectionPermit,
     endpoint: &Endpoint,
 ) -> Result<BrokerStream, EndpointError> {
-    let keys = KeySources::new(endpoint, None)
-        .into_ring()
-        .take(|_| ())
-        .await
-        .unwrap();
+    let keys = credentials(endpoint).await;
     let terms = DialOptions {
         within: Duration::from_secs(10),
         max_packet_size: 1 << 20,
@@ -464,11 +469,7 @@ async fn a_server_that_never_answers_causes_a_timeout() {
             ..at("broker", 1883)
         },
     ] {
-        let keys = KeySources::new(&endpoint, None)
-            .into_ring()
-            .take(|_| ())
-            .await
-            .unwrap();
+        let keys = credentials(&endpoint).await;
         let terms = DialOptions {
             within: Duration::from_millis(100),
             max_packet_size: 1 << 20,

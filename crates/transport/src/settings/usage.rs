@@ -427,7 +427,7 @@ fn default_window(config: &SessionConfig) -> NonZeroU16 {
 
 /// The user name, or else the file of the client certificate.
 fn login(config: &SessionConfig) -> Option<String> {
-    let username = config.credentials.as_ref().map(|it| it.username.clone());
+    let username = config.login.username.clone();
     username.or_else(|| {
         let mut brokers = config.brokers.iter();
         let client = brokers.find_map(|broker| broker.tls.as_ref()?.client.as_ref())?;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bridge_core::{QoS, Sink, Source};
 use bridge_testkit::{Behaviour, CutMode, Proxy, RawConnAck, ScriptedBroker, wait_until};
-use bridge_transport::{Credentials, Password, Secret, Tls, Trust};
+use bridge_transport::{MqttLogin, Password, Secret, Tls, Trust};
 
 use crate::common::{DEADLINE, config, message, publish, subscribed, up, writer};
 use crate::lines::Lines;
@@ -105,10 +105,8 @@ async fn each_new_reason_is_logged_and_no_line_contains_a_password() {
         ..RawConnAck::default()
     }));
     let mut settings = config(broker.port(), "w");
-    settings.credentials = Some(Credentials {
-        username: "plant-7".to_owned(),
-        password: Some(Password::Text(Secret::new("correct horse".to_owned()))),
-    });
+    let password = Password::Text(Secret::new("correct horse".to_owned()));
+    settings.login = MqttLogin::with_password("plant-7", password);
     assert!(!format!("{settings:?}").contains("correct horse"));
     let writer = writer(settings);
     up(&writer, 0).await;

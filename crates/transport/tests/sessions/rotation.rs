@@ -59,19 +59,14 @@ async fn a_renewed_certificate_is_shown_when_its_key_has_come_and_not_before() {
     let brokers = Brokers::one(tls(front.port(), proving(&authority, &old)));
     let writer = Arc::new(writer(session(brokers, "w")));
     up(&writer, 0).await;
-    let expiry = writer.stats().certificate_expiry.unwrap();
-    assert_eq!(expiry.to_string(), "2031-01-01T00:00:00.000Z");
 
     // Only one of the two files is new, and the connection is cut.
     old.replace_certificate_with(&new);
     proxy.cut(CutMode::Reset);
     up(&writer, 1).await;
-    assert_eq!(writer.stats().certificate_expiry, Some(expiry));
     // The other file is replaced too.
     old.replace_key_with(&new);
     up(&writer, 2).await;
-    let expiry = writer.stats().certificate_expiry.unwrap();
-    assert_eq!(expiry.to_string(), "2041-01-01T00:00:00.000Z");
     let shown: Vec<_> = front
         .handshakes()
         .into_iter()

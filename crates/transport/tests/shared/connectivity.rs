@@ -5,7 +5,7 @@ use std::path::Path;
 use bridge_core::{AdmissionError, Answer, Message, QoS, Sink};
 use bridge_testkit::{CertificateAuthority, CertifiedKeyFiles};
 use bridge_transport::{
-    ClientCertificate, Credentials, Endpoint, MqttWriter, Password, SessionConfig, Tls, Trust,
+    ClientCertificate, Endpoint, MqttLogin, MqttWriter, Password, SessionConfig, Tls, Trust,
     WebSocket,
 };
 
@@ -73,9 +73,6 @@ pub(crate) async fn deliver(writer: &MqttWriter, message: Message) {
 
 /// Adds a password that is read from `file`.
 pub(crate) fn with_password(mut config: SessionConfig, file: &Path) -> SessionConfig {
-    config.credentials = Some(Credentials {
-        username: "plant".to_owned(),
-        password: Some(Password::File(file.to_owned())),
-    });
+    config.login = MqttLogin::with_password("plant", Password::File(file.to_owned()));
     config
 }

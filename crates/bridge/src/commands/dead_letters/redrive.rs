@@ -52,7 +52,7 @@ struct ChangeArgs {
     #[arg(
         long,
         help_heading = HEADING,
-        conflicts_with_all = ["url", "token_file", "ca_file", "detach"]
+        conflicts_with_all = ["url", "token_file", "ca_file", "crl_file", "detach"]
     )]
     offline: bool,
 }

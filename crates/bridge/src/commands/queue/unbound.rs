@@ -33,7 +33,7 @@ pub(crate) struct ReassignArgs {
     to: BindingKey,
     /// Change the data folder of the configuration file while no bridge runs. The messages wait
     /// until the bridge starts
-    #[arg(long, help_heading = HEADING, conflicts_with_all = ["url", "token_file", "ca_file"])]
+    #[arg(long, help_heading = HEADING, conflicts_with_all = ["url", "token_file", "ca_file", "crl_file"])]
     offline: bool,
     #[command(flatten)]
     common: UnboundArgs,

@@ -8,7 +8,8 @@ use std::time::Duration;
 use bridge_core::{
     Clock as _, MemoryBudget, Message, MessageId, Name, StoredMessage, SystemClock, Topic,
 };
-use bridge_postgres::{DatabasePassword, PostgresSettings};
+use bridge_net::keys::Password;
+use bridge_postgres::PostgresSettings;
 use bridge_queue_postgres::PostgresTrail;
 use bridge_testkit::Postgres;
 use bridge_trail::{
@@ -19,7 +20,7 @@ use tokio::runtime::Runtime;
 
 fn replica(server: &Postgres, name: &str) -> (Archive, TrailThread) {
     let settings = PostgresSettings::parse(&server.url()).unwrap();
-    let settings = settings.with_password(DatabasePassword::File(server.password_file()));
+    let settings = settings.with_password(Password::File(server.password_file()));
     let storage = PostgresTrail::archive(settings, "plant").unwrap();
     let limits = TrailRetention {
         keep: Duration::from_secs(86_400),

@@ -10,7 +10,8 @@ use bridge_core::{
     Reason, RetainedKey, RetainedStore, Seq, Store, StoreError, StoreResources, StoredMessage,
     SystemClock, Timestamp, Topic, View,
 };
-use bridge_postgres::{DatabasePassword, PostgresSettings};
+use bridge_net::keys::Password;
+use bridge_postgres::PostgresSettings;
 use bridge_queue_postgres::{PostgresDatabase, QueueOwner, SharedStore};
 use bridge_testkit::store_conformance::StoreUnderTest;
 use bridge_testkit::{Postgres, ScriptedPermit, wait_until};
@@ -105,7 +106,7 @@ impl<'a> UnderTest<'a> {
         let permit = Arc::new(ScriptedPermit::default());
         permit.grant(self.owner.token, Duration::MAX, Duration::ZERO);
         let settings = PostgresSettings::parse(&self.server.url()).unwrap();
-        let password = DatabasePassword::File(self.server.password_file());
+        let password = Password::File(self.server.password_file());
         let database = Arc::new(PostgresDatabase::new(settings.with_password(password)));
         let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
         let _guard = self.runtime.enter();

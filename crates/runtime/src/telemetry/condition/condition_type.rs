@@ -188,9 +188,12 @@ condition_types! {
     /// A configuration file that was written in place waits for a reload.
     ReloadWaiting "reload_waiting", Warning, "BridgeConfigurationNotApplied",
         "if the file is complete, apply it with `mqtt-bridge reload` or SIGHUP";
-    /// A certificate of the bridge expires soon, or has expired.
+    /// New credentials do not work, or there are none. The old ones may end at any time.
+    CredentialsNotRenewed "credentials_not_renewed", Warning, "BridgeCredentialsNotRenewed",
+        "let the server accept the new credentials, correct the file, or check the token server; the bridge tries again by itself; do not restart it, because the old credentials are only in memory";
+    /// A certificate that the bridge depends on expires soon, or has expired.
     CertificateExpiring "certificate_expiring", Warning, "BridgeCertificateEnds",
-        "replace the certificate and its key; the bridge reads the new files by itself";
+        "renew it; the bridge reads new files by itself, and asks a server for its certificate once a day";
     /// A binding sends a backlog, and its queue does not grow.
     CatchingUp "catching_up", Info, "BridgeQueueOld",
         "wait until the queue is empty";

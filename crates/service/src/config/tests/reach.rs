@@ -90,6 +90,7 @@ status: {{ topic: bridges/b, online: up, offline: down }}"#,
     ));
     let tls = Tls {
         trust: Trust::File(ca),
+        revocations: None,
         client: Some(ClientCertificate { certificate, key }),
         server_name: Some("other.example".to_owned()),
         minimum: TlsVersion::V1_3,

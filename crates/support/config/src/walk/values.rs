@@ -218,6 +218,8 @@ impl Cursor<'_> {
         if format == "secret-file" && self.document.opens_files {
             self.accept_file(SecretFile(FilePath(path.clone())).read())?;
         }
+        let files = &mut self.document.state.borrow_mut().files;
+        files.insert(self.path.clone(), path.clone());
         // The name of the folder may not be UTF-8.
         Some(json!(path.into_os_string()))
     }

@@ -53,6 +53,7 @@ prop_compose! {
         topic_alias_maximum in 0..MAX_TOPIC_ALIASES,
     ) -> Connect {
         Connect {
+            authentication: None,
             client_id,
             clean_start,
             keep_alive,

@@ -51,6 +51,12 @@ pub enum DialError {
     NotValidYet,
     #[error("the server's certificate is not for this name{}", but_for(names))]
     WrongName { names: Vec<String> },
+    #[error("the server's certificate, or that of its issuer, is revoked")]
+    Revoked,
+    #[error(
+        "the bridge has no revocation list that the issuer of the server's certificate has signed"
+    )]
+    NoRevocationList,
     #[error("the server's certificate is not the pinned one")]
     NotPinned,
     #[error("the server's certificate is self-signed or that of an authority, and is not trusted")]
@@ -134,6 +140,7 @@ impl DialError {
                     "{self}; set tls.ca_file to the certificate of its issuer, or {PIN}"
                 );
             }
+            Self::NoRevocationList => "add the list of that authority to tls.crl_file",
             Self::NotPinned => {
                 "if it was renewed, add the new one to the file of tls.pinned_certificate_file"
             }

@@ -7,14 +7,13 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use tokio_rustls::rustls::pki_types::ServerName;
-use tokio_rustls::rustls::{
-    AlertDescription, CertificateError, ClientConfig, Error, InvalidMessage,
-};
+use tokio_rustls::rustls::{AlertDescription, CertificateError, Error, InvalidMessage};
 
 use super::{Deadline, DialError};
-use crate::keys::Tls;
+use crate::credentials::Credentials;
+use crate::keys::{KeyError, Tls};
 
-/// Does the TLS handshake with the server `host`. `config` was built from `tls`.
+/// Does the TLS handshake with the server `host`. The `credentials` were made for `tls`.
 ///
 /// # Errors
 /// If one side does not accept the other, or if the handshake does not end in time.
@@ -22,10 +21,16 @@ pub async fn encrypt<S: AsyncRead + AsyncWrite + Unpin>(
     socket: S,
     host: &str,
     tls: &Tls,
-    config: Arc<ClientConfig>,
+    credentials: &Credentials,
     deadline: &Deadline,
 ) -> Result<TlsStream<S>, DialError> {
     let name = server_name(host, tls)?;
+    let missing = || KeyError::Defect("the credentials are not for TLS".to_owned());
+    let mut config = credentials.tls().ok_or_else(missing)?.clone();
+    // The brokers of one session may need different protocols.
+    if config.alpn_protocols != tls.alpn_protocols() {
+        Arc::make_mut(&mut config).alpn_protocols = tls.alpn_protocols();
+    }
     let handshake = async {
         let stream = TlsConnector::from(config).connect(name, socket).await;
         stream.map_err(|error| match DialError::of_tls(&error) {
@@ -90,6 +95,8 @@ fn certificate_error(error: &CertificateError) -> DialError {
             names: presented.clone(),
         },
         CertificateError::ApplicationVerificationFailure => DialError::NotPinned,
+        CertificateError::Revoked => DialError::Revoked,
+        CertificateError::UnknownRevocationStatus => DialError::NoRevocationList,
         CertificateError::BadSignature => DialError::BadSignature,
         CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. } => {
             DialError::NotForServers

@@ -15,7 +15,7 @@ use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::dial::{DialError, DialTarget, TcpDialer};
+use crate::dial::{DialError, DialTarget, MaybeTlsStream, TcpDialer};
 use crate::{Activity, IdleTimeout};
 
 const AGENT: HeaderValue = HeaderValue::from_static(concat!("bridge/", env!("CARGO_PKG_VERSION")));
@@ -58,12 +58,21 @@ impl HttpConnection {
         dialer: &'a TcpDialer,
         target: DialTarget<'a>,
     ) -> BoxFuture<'a, Result<Self, HttpError>> {
-        Box::pin(async move {
-            let address = target.address.to_string();
-            let default_port = if target.tls.is_some() { ":443" } else { ":80" };
-            let host = address.strip_suffix(default_port).unwrap_or(&address);
-            Self::over(dialer.dial(target).await?, host).await
-        })
+        Box::pin(async move { Self::to(target, dialer.dial(target).await?).await })
+    }
+
+    /// Speaks HTTP over a stream that was opened to `target`.
+    ///
+    /// # Errors
+    /// If the stream has failed.
+    pub async fn to(target: DialTarget<'_>, stream: MaybeTlsStream) -> Result<Self, HttpError> {
+        let address = target.address.to_string();
+        let default_port = if target.tls.is_some() { ":443" } else { ":80" };
+        Self::over(
+            stream,
+            address.strip_suffix(default_port).unwrap_or(&address),
+        )
+        .await
     }
 
     /// Speaks HTTP over a stream that is already open. `host` is for the header `Host`.

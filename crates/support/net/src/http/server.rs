@@ -191,13 +191,18 @@ async fn exchange<H, F, B, E>(
     B: Body<Error: Into<Box<dyn Error + Send + Sync>>> + Unpin + 'static,
     E: Into<Box<dyn Error + Send + Sync>>,
 {
-    let stream = match certificate.map(|certificate| certificate.current()) {
-        None => Either::Left(stream),
-        Some(acceptor) => match timeout(limits.head, acceptor.accept(stream)).await {
-            Ok(Ok(stream)) => Either::Right(stream),
-            Ok(Err(error)) => return debug!(event = "handshake_failed", %peer, %error),
-            Err(_) => return debug!(event = "handshake_failed", %peer, error = "too slow"),
-        },
+    let (stream, outdated) = match certificate.map(|certificate| certificate.acceptor()) {
+        None => (Either::Left(stream), CancellationToken::new()),
+        Some(None) => {
+            return debug!(event = "handshake_failed", %peer, error = "no usable `ca_file`");
+        }
+        Some(Some((acceptor, outdated))) => {
+            match timeout(limits.head, acceptor.accept(stream)).await {
+                Ok(Ok(stream)) => (Either::Right(stream), outdated),
+                Ok(Err(error)) => return debug!(event = "handshake_failed", %peer, %error),
+                Err(_) => return debug!(event = "handshake_failed", %peer, error = "too slow"),
+            }
+        }
     };
     let outstanding = BodyOutstanding::default();
     let stream = Lingering::new(
@@ -224,7 +229,7 @@ async fn exchange<H, F, B, E>(
     let mut connection = std::pin::pin!(builder.serve_connection(TokioIo::new(stream), service));
     let ended = tokio::select! {
         ended = connection.as_mut() => ended,
-        _ = timeout(limits.lifetime, stop.cancelled()) => {
+        _ = timeout(limits.lifetime, outdated.run_until_cancelled(stop.cancelled())) => {
             connection.as_mut().graceful_shutdown();
             let Ok(ended) = timeout(limits.last_request.max(limits.grace), connection).await else {
                 return debug!(event = "connection_cut_off", %peer);

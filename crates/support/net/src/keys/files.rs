@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use bridge_config::file::{self, ReadFileError};
 
-use super::KeyError;
+use super::{KeyError, PemError, PemFile};
 
 /// The largest file that is read. A bundle of all public certificate authorities has a third of
 /// this size.
@@ -19,6 +19,19 @@ impl FileContents {
     /// Reads the files. The error of an unreadable file is kept too.
     pub fn read<'a>(paths: impl Iterator<Item = &'a PathBuf>) -> Self {
         Self(paths.map(|path| (path.clone(), read(path))).collect())
+    }
+
+    /// Parses one file, and lets `take` find in it what it needs.
+    pub(super) fn pem<T>(
+        &self,
+        path: &Path,
+        take: impl FnOnce(PemFile) -> Result<T, PemError>,
+    ) -> Result<T, KeyError> {
+        let found = PemFile::parse(self.of(path)?).and_then(take);
+        found.map_err(|error| KeyError::Pem {
+            path: path.to_owned(),
+            error,
+        })
     }
 
     /// The content of one file.

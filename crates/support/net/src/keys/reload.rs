@@ -8,7 +8,7 @@ use parking_lot::{Mutex, MutexGuard};
 
 use super::FileContents;
 
-pub(super) type Build<T, E> = dyn Fn(&FileContents) -> Result<T, E> + Send + Sync;
+type Build<T, E> = dyn Fn(&FileContents) -> Result<T, E> + Send + Sync;
 
 /// A value that is read again when its files change.
 ///
@@ -29,17 +29,6 @@ pub enum Reload<E> {
     Renewed,
     /// The files cannot be used, and this was not reported before.
     Unusable(E),
-}
-
-/// When a check makes a new value.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum ReloadPolicy {
-    /// When it sees new contents for the second time.
-    WhenConfirmed,
-    /// When it sees new contents.
-    AtOnce,
-    /// Always, because the value also depends on other files.
-    AlsoIfUnchanged,
 }
 
 struct ReloadState<T, E> {
@@ -81,22 +70,11 @@ impl<T, E: Clone + PartialEq> Reloading<T, E> {
 
     /// Checks the files again. This blocks, because a disk may be slow.
     pub fn reload(&self) -> Reload<E> {
-        self.check(ReloadPolicy::WhenConfirmed)
-    }
-
-    /// Whether new contents were seen once, and wait for the next check.
-    pub(super) fn is_unconfirmed(&self) -> bool {
-        self.state().unconfirmed.is_some()
-    }
-
-    pub(super) fn check(&self, policy: ReloadPolicy) -> Reload<E> {
         let contents = FileContents::read(self.paths.iter());
-        let changed = policy == ReloadPolicy::AlsoIfUnchanged || self.state().contents != contents;
+        let changed = self.state().contents != contents;
         let built = changed.then(|| (self.build)(&contents));
         let mut state = self.state();
-        let unconfirmed = state.unconfirmed.take();
-        let confirmed =
-            policy != ReloadPolicy::WhenConfirmed || unconfirmed.as_ref() == Some(&contents);
+        let confirmed = state.unconfirmed.take().as_ref() == Some(&contents);
         match built {
             None => state.reported = None,
             Some(Ok(value)) if confirmed => {

@@ -13,6 +13,8 @@ use serde::Deserialize;
 pub struct Tls {
     /// The certificates that are trusted to identify the server.
     pub trust: Trust,
+    /// A file with revocation lists. It needs a list from the issuer of each certificate that is accepted.
+    pub revocations: Option<PathBuf>,
     /// The client certificate, if the server asks for one.
     pub client: Option<ClientCertificate>,
     /// The name that the server's certificate must contain. The default is the host.
@@ -24,15 +26,24 @@ pub struct Tls {
 }
 
 impl Tls {
-    /// The files with certificates and keys.
+    /// All files.
     pub fn files(&self) -> impl Iterator<Item = &PathBuf> {
+        let client = self.client.iter();
+        let client = client.flat_map(|client| [&client.certificate, &client.key]);
+        self.trust_files().chain(client)
+    }
+
+    pub(crate) fn alpn_protocols(&self) -> Vec<Vec<u8>> {
+        self.alpn.iter().map(|name| name.clone().into()).collect()
+    }
+
+    /// The files that say which certificates of the other side are accepted.
+    pub(crate) fn trust_files(&self) -> impl Iterator<Item = &PathBuf> {
         let trust = match &self.trust {
             Trust::File(path) | Trust::Pinned(path) => Some(path),
             Trust::System | Trust::InsecureSkipVerify => None,
         };
-        let client = self.client.iter();
-        let client = client.flat_map(|client| [&client.certificate, &client.key]);
-        trust.into_iter().chain(client)
+        trust.into_iter().chain(&self.revocations)
     }
 }
 

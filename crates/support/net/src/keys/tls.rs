@@ -1,136 +1,171 @@
 //! Builds the TLS settings from PEM files.
 
+use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
 
 use bridge_core::Timestamp;
-use tokio_rustls::TlsAcceptor;
-use tokio_rustls::rustls::client::WebPkiServerVerifier;
+use tokio_rustls::rustls::client::{Resumption, WebPkiServerVerifier};
 use tokio_rustls::rustls::crypto::ring;
-use tokio_rustls::rustls::pki_types::pem::PemObject;
-use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use tokio_rustls::rustls::server::WebPkiClientVerifier;
+use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_rustls::rustls::sign::{CertifiedKey, SigningKey, SingleCertAndKey};
 use tokio_rustls::rustls::version::{TLS12, TLS13};
 use tokio_rustls::rustls::{
-    self, ClientConfig, InconsistentKeys, RootCertStore, ServerConfig, SupportedProtocolVersion,
+    self, ClientConfig, InconsistentKeys, RootCertStore, SupportedProtocolVersion,
 };
 
-use super::expiry;
-use super::files::FileContents;
+use super::revocation::Revocations;
 use super::verifier::{Accepted, CertificateVerifier, legacy_public_key, may_issue};
-use super::{ClientCertificate, TlsVersion, Trust};
-use super::{KeyError, Reloading, Tls};
+use super::{
+    ClientCertificate, FileContents, KeyError, PemFile, Secret, ServerExpiry, Tls, TlsVersion,
+    Trust, expiry, pem,
+};
 
-/// The certificate of an HTTP server, which is read again when its files change.
-pub type ServerCertificate = Reloading<TlsAcceptor, KeyError>;
+/// A certificate of the bridge with its private key.
+#[derive(Clone)]
+pub struct KeyPair {
+    pair: Arc<CertifiedKey>,
+    /// The files of the certificate and of the key.
+    pem: Arc<(Secret, Secret)>,
+}
 
-impl ServerCertificate {
-    /// Reads the files of `tls`, which blocks. If `tls` has a file of authorities, each client needs
-    /// a certificate from one of them.
-    ///
-    /// # Errors
-    /// If a file is unreadable or invalid, or if the certificate and the key do not belong together.
-    pub fn read(tls: Tls) -> Result<Self, KeyError> {
-        Self::open(tls.files().cloned().collect(), move |contents| {
-            Ok(Arc::new(server_config(&tls, contents)?).into())
+impl KeyPair {
+    pub(crate) fn read(
+        files: &ClientCertificate,
+        contents: &FileContents,
+    ) -> Result<Self, KeyError> {
+        let chain = contents.pem(&files.certificate, PemFile::with_certificates)?;
+        let path = files.key.clone();
+        let key = contents.pem(&path, |file| {
+            Ok(ring::sign::any_supported_type(file.key()?))
+        })?;
+        let pair = certified_key(chain.certificates, key.or(Err(KeyError::Key { path }))?);
+        let text = |path| Ok::<_, KeyError>(Secret::new(pem::tidy(contents.of(path)?)));
+        Ok(Self {
+            pair: Arc::new(pair.map_err(|error| pair_error(files, error))?),
+            pem: Arc::new((text(&files.certificate)?, text(&files.key)?)),
         })
+    }
+
+    /// The certificates and the private key in PEM format.
+    pub fn pem(&self) -> (&Secret, &Secret) {
+        (&self.pem.0, &self.pem.1)
+    }
+
+    /// When the first certificate of the chain expires.
+    pub(crate) fn expiry(&self) -> Option<Timestamp> {
+        self.pair.cert.iter().filter_map(|it| expiry::of(it)).min()
+    }
+
+    /// Makes `config` show the certificate `own`.
+    pub(crate) fn add_to(own: Option<&Self>, mut config: ClientConfig) -> ClientConfig {
+        if let Some(own) = own {
+            config.client_auth_cert_resolver = own.resolver();
+        }
+        // In a resumed session, the server would not look at the certificate.
+        config.resumption = Resumption::default();
+        config
+    }
+
+    pub(super) fn resolver(&self) -> Arc<SingleCertAndKey> {
+        Arc::new(self.pair.clone().into())
     }
 }
 
-/// The TLS settings of a client, and when the client certificate expires. With
-/// [`Trust::System`], this blocks while it reads the trust store.
-///
-/// # Errors
-/// If a file is unreadable or invalid, or if the system trusts no authority.
-pub fn client_config(
-    tls: &Tls,
-    contents: &FileContents,
-) -> Result<(ClientConfig, Option<Timestamp>), KeyError> {
-    let provider = Arc::new(ring::default_provider());
-    let builder = ClientConfig::builder_with_provider(Arc::clone(&provider))
-        .with_protocol_versions(versions(tls))
-        .map_err(KeyError::Tls)?;
-    let accepted = match &tls.trust {
-        Trust::System => None,
-        Trust::File(path) => {
-            let trusted = certificates(path, contents)?;
-            let issuers = roots(path, trusted.iter().filter(|one| may_issue(one)))?.into();
-            let web = WebPkiServerVerifier::builder_with_provider(issuers, Arc::clone(&provider));
-            // This fails only without issuers.
-            Some(Accepted::IssuedBy(web.build().ok(), trusted))
-        }
-        Trust::Pinned(path) => Some(Accepted::Pinned(certificates(path, contents)?)),
-        Trust::InsecureSkipVerify => Some(Accepted::Any),
-    };
-    let builder = match accepted {
-        None => builder.with_root_certificates(system_roots()?),
-        Some(accepted) => builder
-            .dangerous()
-            .with_custom_certificate_verifier(Arc::new(CertificateVerifier {
-                accepted,
-                algorithms: provider.signature_verification_algorithms,
-            })),
-    };
-    let (mut config, expiry) = match &tls.client {
-        Some(client) => {
-            let own = key_pair(client, contents)?;
-            let expiry = own.cert.first().and_then(|first| expiry::of(first));
-            let own = Arc::new(SingleCertAndKey::from(own));
-            (builder.with_client_cert_resolver(own), expiry)
-        }
-        None => (builder.with_no_client_auth(), None),
-    };
-    config.alpn_protocols = tls
-        .alpn
-        .iter()
-        .map(|name| name.as_bytes().to_vec())
-        .collect();
-    Ok((config, expiry))
+impl PartialEq for KeyPair {
+    fn eq(&self, other: &Self) -> bool {
+        self.pair.cert == other.pair.cert
+    }
 }
 
-fn server_config(tls: &Tls, contents: &FileContents) -> Result<ServerConfig, KeyError> {
-    let own = tls
-        .client
-        .as_ref()
-        .ok_or(KeyError::Tls(rustls::Error::NoCertificatesPresented))?;
+impl fmt::Debug for KeyPair {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("KeyPair").finish_non_exhaustive()
+    }
+}
+
+impl Tls {
+    /// Reads the files with authorities and revocation lists, which blocks.
+    ///
+    /// # Errors
+    /// If one of them is unreadable or invalid.
+    pub fn check_trust_files(&self) -> Result<(), KeyError> {
+        revocations(self, &FileContents::read(self.trust_files())).map(drop)
+    }
+}
+
+/// The TLS settings of a client, without its certificate. Each handshake is recorded in `server`. With
+/// [`Trust::System`], this blocks while it reads the trust store.
+pub(crate) fn trusting(
+    tls: &Tls,
+    contents: &FileContents,
+    server: &ServerExpiry,
+) -> Result<ClientConfig, KeyError> {
     let provider = Arc::new(ring::default_provider());
-    let clients = match &tls.trust {
-        Trust::File(path) | Trust::Pinned(path) => WebPkiClientVerifier::builder_with_provider(
-            roots(path, &certificates(path, contents)?)?.into(),
-            Arc::clone(&provider),
-        )
-        .build()
-        .map_err(|_| KeyError::NoCertificate { path: path.clone() })?,
-        Trust::System | Trust::InsecureSkipVerify => WebPkiClientVerifier::no_client_auth(),
+    let mut revocations = revocations(tls, contents)?;
+    // This fails only without issuers.
+    let web = |issuers: RootCertStore| {
+        let web = WebPkiServerVerifier::builder_with_provider(issuers.into(), provider.clone());
+        web.build().ok()
     };
-    let own = Arc::new(SingleCertAndKey::from(key_pair(own, contents)?));
-    let mut config = ServerConfig::builder_with_provider(provider)
+    let accepted = match &tls.trust {
+        Trust::System => {
+            let (roots, all) = system_roots()?;
+            if revocations.must_cover {
+                revocations.authorities = all;
+            }
+            Accepted::IssuedBy(web(roots), Vec::new())
+        }
+        Trust::File(path) => {
+            let trusted = revocations.authorities.clone();
+            let issuers = roots(path, trusted.iter().filter(|one| may_issue(one)))?;
+            Accepted::IssuedBy(web(issuers), trusted)
+        }
+        Trust::Pinned(path) => {
+            Accepted::Pinned(contents.pem(path, PemFile::with_certificates)?.certificates)
+        }
+        Trust::InsecureSkipVerify => Accepted::Any,
+    };
+    let verifier = CertificateVerifier {
+        accepted,
+        revocations,
+        expiry: server.clone(),
+        algorithms: provider.signature_verification_algorithms,
+    };
+    let mut config = ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(versions(tls))
         .map_err(KeyError::Tls)?
-        .with_client_cert_verifier(clients)
-        .with_cert_resolver(own);
-    config.alpn_protocols = vec![b"http/1.1".to_vec()];
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(verifier))
+        .with_no_client_auth();
+    config.alpn_protocols = tls.alpn_protocols();
     Ok(config)
 }
 
-fn versions(tls: &Tls) -> &'static [&'static SupportedProtocolVersion] {
+/// The authorities of the CA file, and the revocation lists of both files.
+pub(super) fn revocations(tls: &Tls, contents: &FileContents) -> Result<Revocations, KeyError> {
+    let mut file = match &tls.trust {
+        Trust::File(path) => contents.pem(path, PemFile::with_certificates)?,
+        _ => PemFile::default(),
+    };
+    if let Some(path) = &tls.revocations {
+        let lists = contents.pem(path, PemFile::with_revocations)?.revocations;
+        file.revocations.extend(lists);
+    }
+    Ok(Revocations {
+        lists: file.revocations,
+        must_cover: tls.revocations.is_some(),
+        authorities: file.certificates,
+    })
+}
+
+pub(super) fn versions(tls: &Tls) -> &'static [&'static SupportedProtocolVersion] {
     static FROM_1_2: [&SupportedProtocolVersion; 2] = [&TLS13, &TLS12];
     static FROM_1_3: [&SupportedProtocolVersion; 1] = [&TLS13];
     match tls.minimum {
         TlsVersion::V1_2 => &FROM_1_2,
         TlsVersion::V1_3 => &FROM_1_3,
     }
-}
-
-fn key_pair(files: &ClientCertificate, contents: &FileContents) -> Result<CertifiedKey, KeyError> {
-    let chain = certificates(&files.certificate, contents)?;
-    let path = files.key.clone();
-    let Ok(key) = PrivateKeyDer::from_pem_slice(contents.of(&path)?) else {
-        return Err(KeyError::NoKey { path });
-    };
-    let key = ring::sign::any_supported_type(&key).or(Err(KeyError::Key { path }))?;
-    certified_key(chain, key).map_err(|error| pair_error(files, error))
 }
 
 /// A certificate with its key, if they belong together. The certificate may be of X.509 version 1.
@@ -160,21 +195,8 @@ fn pair_error(files: &ClientCertificate, error: rustls::Error) -> KeyError {
     }
 }
 
-fn certificates(
-    path: &Path,
-    contents: &FileContents,
-) -> Result<Vec<CertificateDer<'static>>, KeyError> {
-    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(contents.of(path)?).collect();
-    match found {
-        Ok(found) if !found.is_empty() => Ok(found),
-        Ok(_) | Err(_) => Err(KeyError::NoCertificate {
-            path: path.to_owned(),
-        }),
-    }
-}
-
 /// The trusted certificates of a file. An invalid one is an error, so that a mistake is noticed.
-fn roots<'a>(
+pub(super) fn roots<'a>(
     path: &Path,
     certificates: impl IntoIterator<Item = &'a CertificateDer<'static>>,
 ) -> Result<RootCertStore, KeyError> {
@@ -191,15 +213,15 @@ fn roots<'a>(
 }
 
 /// The trusted certificates of this machine. Invalid ones are skipped.
-fn system_roots() -> Result<RootCertStore, KeyError> {
+fn system_roots() -> Result<(RootCertStore, Vec<CertificateDer<'static>>), KeyError> {
     let found = rustls_native_certs::load_native_certs();
     let mut store = RootCertStore::empty();
-    store.add_parsable_certificates(found.certs);
+    store.add_parsable_certificates(found.certs.clone());
     if store.is_empty() {
         let why = found.errors.first();
         return Err(KeyError::NoSystemTrust {
             why: why.map_or_else(String::new, |error| format!(" ({error})")),
         });
     }
-    Ok(store)
+    Ok((store, found.certs))
 }

@@ -23,9 +23,12 @@ use webpki::RawPublicKeyEntity;
 use x509_cert::Certificate;
 use x509_cert::der::oid::db::rfc4519::COMMON_NAME;
 use x509_cert::der::oid::db::rfc5280::{ID_CE_NAME_CONSTRAINTS, ID_CE_SUBJECT_ALT_NAME};
-use x509_cert::der::{AnyRef, Decode as _, Encode as _, Reader as _, SliceReader};
+use x509_cert::der::{Decode as _, Encode as _};
 use x509_cert::ext::pkix::BasicConstraints;
 use x509_cert::spki::ObjectIdentifier;
+
+use super::ServerExpiry;
+use super::revocation::{CertificateFields, Revocations};
 
 /// The certificates that a client accepts.
 #[derive(Debug)]
@@ -47,6 +50,8 @@ pub(super) enum Accepted {
 #[derive(Debug)]
 pub(super) struct CertificateVerifier {
     pub(super) accepted: Accepted,
+    pub(super) revocations: Revocations,
+    pub(super) expiry: ServerExpiry,
     pub(super) algorithms: WebPkiSupportedAlgorithms,
 }
 
@@ -54,7 +59,6 @@ impl CertificateVerifier {
     /// The second check of a certificate that the rules of the web reject with `rejection`. It
     /// passes only if the certificate is one of `trusted`, or if one of these has signed it directly.
     fn verify_legacy(
-        &self,
         presented: &CertificateDer<'_>,
         trusted: &[CertificateDer<'_>],
         name: &ServerName<'_>,
@@ -74,7 +78,7 @@ impl CertificateVerifier {
             || (only_name_is_wrong && !has_alt_names);
         let mut issuers = trusted.iter().filter(|issuer| may_issue(issuer));
         let is_trusted = trusted.contains(presented)
-            || (is_legacy && issuers.any(|issuer| self.has_signed(issuer, presented).is_some()));
+            || (is_legacy && issuers.any(|issuer| Self::has_signed(issuer, presented).is_some()));
         if !is_trusted {
             return Err(rejection);
         }
@@ -97,17 +101,13 @@ impl CertificateVerifier {
 
     /// `Some` if `issuer` has signed the certificate. An authority with name constraints does not
     /// count, because nothing here applies them to a common name.
-    fn has_signed(&self, issuer: &[u8], presented: &[u8]) -> Option<()> {
+    fn has_signed(issuer: &[u8], presented: &[u8]) -> Option<()> {
+        let fields = CertificateFields::of(issuer)?;
         let issuer = Certificate::from_der(issuer).ok()?;
         let certificate = Certificate::from_der(presented).ok()?;
         let may_sign = issuer.tbs_certificate().subject() == certificate.tbs_certificate().issuer()
             && !has_extension(&issuer, ID_CE_NAME_CONSTRAINTS);
-        // The signature covers the first field as it was sent. Encoding it again may change its dates.
-        let mut fields = SliceReader::new(AnyRef::from_der(presented).ok()?.value()).ok()?;
-        let message = fields.tlv_bytes().ok()?;
-        let signature = certificate.signature().as_bytes()?;
-        let key = public_key(&issuer)?;
-        (may_sign && is_signature(&key, self.algorithms.all, message, signature)).then_some(())
+        (may_sign && fields.has_signed(presented)).then_some(())
     }
 }
 
@@ -129,12 +129,15 @@ impl ServerCertVerifier for CertificateVerifier {
                     None => Err(CertificateError::UnknownIssuer.into()),
                 };
                 if let Err(rejection) = verified {
-                    self.verify_legacy(presented, trusted, name, rejection, now)?;
+                    Self::verify_legacy(presented, trusted, name, rejection, now)?;
                 }
+                self.revocations.check(presented, intermediates)?;
+                self.expiry.record(presented, intermediates, trusted);
             }
             Accepted::Pinned(pinned) if pinned.contains(presented) => {
                 let certificate = Certificate::from_der(presented);
                 check_dates(&certificate.or(Err(CertificateError::BadEncoding))?, now)?;
+                self.expiry.record(presented, &[], &[]);
             }
             Accepted::Pinned(_) => {
                 return Err(CertificateError::ApplicationVerificationFailure.into());
@@ -203,7 +206,7 @@ fn public_key(certificate: &Certificate) -> Option<SubjectPublicKeyInfoDer<'stat
     key.to_der().ok().map(Into::into)
 }
 
-fn is_signature(
+pub(super) fn is_signature(
     key: &SubjectPublicKeyInfoDer<'_>,
     algorithms: &[&dyn SignatureVerificationAlgorithm],
     message: &[u8],
@@ -279,6 +282,8 @@ hAiY
         let read = |pem: &str| CertificateDer::from_pem_slice(pem.as_bytes()).unwrap();
         let verifier = CertificateVerifier {
             accepted: Accepted::IssuedBy(None, vec![read(AUTHORITY)]),
+            revocations: Revocations::default(),
+            expiry: ServerExpiry::default(),
             algorithms: default_provider().signature_verification_algorithms,
         };
         let verify = |certificate: &CertificateDer<'_>| {

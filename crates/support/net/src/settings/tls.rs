@@ -8,13 +8,24 @@ use bridge_core::{Clock as _, SystemClock, Timestamp};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use tokio_rustls::rustls::crypto::ring::sign::any_supported_type;
-use tokio_rustls::rustls::pki_types::pem::PemObject as _;
-use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
 use tokio_rustls::rustls::sign::SigningKey;
 use tokio_rustls::rustls::{Error, RootCertStore};
 use x509_cert::der::Decode as _;
 
-use crate::keys::{ClientCertificate, SUPPORTED_KEYS, Tls, TlsVersion, Trust, certified_key};
+use crate::keys::{
+    ClientCertificate, PemError, PemFile, SUPPORTED_KEYS, Tls, TlsVersion, Trust, certified_key,
+};
+
+/// The labels of the blocks that belong to a certificate, to a revocation list, and to a private key.
+const CERTIFICATE: &[&str] = &["CERTIFICATE"];
+const REVOCATION_LIST: &[&str] = &["X509 CRL"];
+const PRIVATE_KEY: &[&str] = &[
+    "PRIVATE KEY",
+    "RSA PRIVATE KEY",
+    "EC PRIVATE KEY",
+    "EC PARAMETERS",
+];
 
 /// The largest file of certificates that is read. The list of an operating system has a quarter of
 /// this size.
@@ -24,11 +35,10 @@ const MAX_BYTES: u64 = 1024 * 1024;
 const RENEW: &str = "put a valid certificate into the file; if this one should be valid, correct the clock of this machine";
 
 /// The encryption of a connection.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 pub struct TlsSettings {
-    /// A PEM file with the authorities that may have issued the certificate of the server; the
-    /// default is those that the operating system trusts.
-    ca_file: Option<FilePath>,
+    #[serde(flatten)]
+    authorities: AuthoritySettings,
     /// Instead of `ca_file`: a PEM file with the certificate of the server itself; the bridge accepts
     /// only the certificates in this file, under any name.
     pinned_certificate_file: Option<FilePath>,
@@ -48,8 +58,19 @@ pub struct TlsSettings {
     insecure_skip_verify: bool,
 }
 
+/// The certificates that the bridge accepts from the other side.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
+pub struct AuthoritySettings {
+    /// A PEM file with the authorities that may have issued the certificate of the other side; the
+    /// default is those that the operating system trusts.
+    ca_file: Option<FilePath>,
+    /// A file with certificate revocation lists, in PEM or DER; the bridge refuses a certificate that is on a list,
+    /// or whose issuer has no list in this file.
+    crl_file: Option<FilePath>,
+}
+
 /// The certificate that the bridge shows to the other side.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 pub struct CertificateSettings {
     /// A PEM file with the certificate of the bridge, followed by the intermediate certificates.
     certificate_file: Option<FilePath>,
@@ -58,18 +79,33 @@ pub struct CertificateSettings {
 }
 
 impl TlsSettings {
-    /// Checks the section `tls`.
-    pub fn check(self, section: &Cursor<'_>) -> Tls {
-        let mut trust = Trust::System;
-        if let Some(file) = self.ca_file {
-            check_authorities(&section.at("ca_file"), &file);
-            trust = Trust::File(file.0);
+    /// The settings, without a check.
+    pub fn to_tls(&self) -> Tls {
+        let mut tls = Tls {
+            client: self.certificate.files(),
+            server_name: self.server_name.clone(),
+            minimum: self.minimum_version,
+            alpn: self.alpn.clone(),
+            ..self.authorities.to_tls()
+        };
+        if let Some(file) = &self.pinned_certificate_file {
+            tls.trust = Trust::Pinned(file.0.clone());
         }
-        if let Some(file) = self.pinned_certificate_file {
+        if self.insecure_skip_verify {
+            tls.trust = Trust::InsecureSkipVerify;
+        }
+        tls
+    }
+
+    /// Checks the section `tls`.
+    pub fn check(&self, section: &Cursor<'_>) -> Tls {
+        self.authorities.check(section);
+        if let Some(file) = &self.pinned_certificate_file {
             let field = section.at("pinned_certificate_file");
-            check_validity(&field, &file, "certificate");
-            section.no_effect("ca_file", "only the pinned certificate is accepted");
-            trust = Trust::Pinned(file.0);
+            check_validity(&field, file, "certificate", &[CERTIFICATE]);
+            for name in ["ca_file", "crl_file"] {
+                section.no_effect(name, "only the pinned certificate is accepted");
+            }
         }
         if self.insecure_skip_verify {
             section.key("insecure_skip_verify").report(Diagnostic::new(
@@ -77,10 +113,9 @@ impl TlsSettings {
                 "every certificate is accepted: anyone on the network path can pretend to be the broker",
                 "use `ca_file` instead, or `pinned_certificate_file` with the certificate of the broker",
             ));
-            for field in ["ca_file", "pinned_certificate_file"] {
+            for field in ["ca_file", "crl_file", "pinned_certificate_file"] {
                 section.no_effect(field, "`insecure_skip_verify` accepts any certificate");
             }
-            trust = Trust::InsecureSkipVerify;
         }
         if let Some(Err(_)) = self.server_name.as_deref().map(ServerName::try_from) {
             let field = section.at("server_name");
@@ -99,18 +134,51 @@ impl TlsSettings {
             }
         }
         Tls {
-            trust,
             client: self.certificate.check(section),
-            server_name: self.server_name,
-            minimum: self.minimum_version,
-            alpn: self.alpn,
+            ..self.to_tls()
         }
     }
 }
 
+impl AuthoritySettings {
+    fn to_tls(&self) -> Tls {
+        let path = |file: &Option<FilePath>| file.as_ref().map(|file| file.0.clone());
+        Tls {
+            trust: path(&self.ca_file).map_or(Trust::System, Trust::File),
+            revocations: path(&self.crl_file),
+            ..Tls::default()
+        }
+    }
+
+    /// Checks both files. Returns TLS settings that have only these.
+    pub fn check(&self, section: &Cursor<'_>) -> Tls {
+        if let Some(file) = &self.ca_file {
+            check_authorities(&section.at("ca_file"), file);
+        }
+        if let Some(file) = &self.crl_file {
+            let is_shared = self.ca_file.as_ref() == Some(file);
+            let used = [REVOCATION_LIST, if is_shared { CERTIFICATE } else { &[] }];
+            read(
+                &section.at("crl_file"),
+                file,
+                &used,
+                PemFile::with_revocations,
+            );
+        }
+        self.to_tls()
+    }
+}
+
 impl CertificateSettings {
+    fn files(&self) -> Option<ClientCertificate> {
+        Some(ClientCertificate {
+            certificate: self.certificate_file.clone()?.0,
+            key: self.key_file.clone()?.0,
+        })
+    }
+
     /// Checks that both files belong together; `None` if `section` has none, or a wrong one.
-    pub fn check(self, section: &Cursor<'_>) -> Option<ClientCertificate> {
+    pub fn check(&self, section: &Cursor<'_>) -> Option<ClientCertificate> {
         for (one, other) in [
             ("certificate_file", "key_file"),
             ("key_file", "certificate_file"),
@@ -120,11 +188,19 @@ impl CertificateSettings {
                 return section.key(one).reject(message, &format!("add `{other}`"));
             }
         }
-        let (certificate, key) = (self.certificate_file?, self.key_file?);
+        let (certificate, key) = (self.certificate_file.as_ref()?, self.key_file.as_ref()?);
         let (certificate_field, key_field) =
             (section.at("certificate_file"), section.at("key_file"));
-        let chain = certificates(&certificate_field, &certificate);
-        let signing = private_key(&key_field, &key);
+        // The certificate and its key are often in one file, of which a copy may be the other one.
+        let used = [CERTIFICATE, PRIVATE_KEY];
+        let chain = read(
+            &certificate_field,
+            certificate,
+            &used,
+            PemFile::with_certificates,
+        );
+        let chain = chain.map(|file| file.certificates);
+        let signing = private_key(&key_field, key);
         if let Some(why) = chain.iter().flatten().find_map(outside_validity) {
             certificate_field.warn(
                 format_args!(
@@ -140,13 +216,10 @@ impl CertificateSettings {
             certified_key(chain?, signing?).map(drop)
         };
         match keys_match {
-            Ok(()) => Some(ClientCertificate {
-                certificate: certificate.0,
-                key: key.0,
-            }),
+            Ok(()) => self.files(),
             Err(Error::InconsistentKeys(_)) => key_field.reject(
                 "this key does not belong to the certificate of `certificate_file`",
-                "use the key that belongs to the certificate",
+                "use the key that belongs to the certificate; in a chain, that certificate has to be the first one",
             ),
             Err(error) => certificate_field.reject_file(format_args!(
                 "contains no certificate that can be used: {error}"
@@ -161,11 +234,12 @@ fn check_validity(
     field: &Cursor<'_>,
     file: &FilePath,
     noun: &str,
+    used: &[&[&str]],
 ) -> Option<Vec<CertificateDer<'static>>> {
     if file.is_withheld() {
         return Some(Vec::new());
     }
-    let found = certificates(field, file)?;
+    let found = read(field, file, used, PemFile::with_certificates)?.certificates;
     let invalid: Option<Vec<_>> = found.iter().map(outside_validity).collect();
     if let Some(why) = invalid.as_ref().and_then(|all| all.first()) {
         let message = format!(
@@ -178,8 +252,8 @@ fn check_validity(
 }
 
 /// Checks the file with certificates of authorities that `field` names.
-pub fn check_authorities(field: &Cursor<'_>, file: &FilePath) -> Option<()> {
-    let authorities = check_validity(field, file, "authority")?;
+fn check_authorities(field: &Cursor<'_>, file: &FilePath) -> Option<()> {
+    let authorities = check_validity(field, file, "authority", &[CERTIFICATE, REVOCATION_LIST])?;
     let mut store = RootCertStore::empty();
     for (number, certificate) in (1..).zip(authorities) {
         if let Err(error) = store.add(certificate) {
@@ -205,29 +279,36 @@ fn outside_validity(certificate: &CertificateDer<'_>) -> Option<String> {
     }
 }
 
-fn certificates(field: &Cursor<'_>, file: &FilePath) -> Option<Vec<CertificateDer<'static>>> {
-    let bytes = field.accept_file(file.read(MAX_BYTES))?;
-    match CertificateDer::pem_slice_iter(&bytes).collect::<Result<Vec<_>, _>>() {
-        Ok(found) if !found.is_empty() => Some(found),
-        Ok(_) => field.reject_file("contains no certificate in PEM format"),
-        Err(error) => field.reject_file(format_args!("is not in PEM format: {error}")),
+/// Reads a file, and lets `take` find in it what it needs. Warns of a block that has none of the labels in `used`.
+fn read<T>(
+    field: &Cursor<'_>,
+    file: &FilePath,
+    used: &[&[&str]],
+    take: impl FnOnce(PemFile) -> Result<T, PemError>,
+) -> Option<T> {
+    let mut labels = Vec::new();
+    let parsed = PemFile::parse(&field.accept_file(file.read(MAX_BYTES))?);
+    let found = parsed
+        .inspect(|file| labels.clone_from(&file.labels))
+        .and_then(take);
+    let found = found.map_or_else(|error| field.reject_file(error.about(field.shown())), Some)?;
+    if let Some(label) = labels
+        .iter()
+        .find(|it| !used.concat().contains(&it.as_str()))
+    {
+        field.warn(
+            format_args!("the bridge does not use the block `{label:.40}` in `{}`", field.shown()),
+            "remove it from this file; a revocation list belongs into `crl_file`, and a private key into `key_file`",
+        );
     }
+    Some(found)
 }
 
 fn private_key(field: &Cursor<'_>, file: &FilePath) -> Option<Arc<dyn SigningKey>> {
-    let bytes = field.accept_file(file.read(MAX_BYTES))?;
-    let is_encrypted = String::from_utf8_lossy(&bytes).contains("ENCRYPTED");
-    field.reject_file(match PrivateKeyDer::from_pem_slice(&bytes) {
-        Ok(key) => {
-            let what = format!("contains a private key of an unsupported type; {SUPPORTED_KEYS}");
-            return any_supported_type(&key)
-                .ok()
-                .or_else(|| field.reject_file(what));
-        }
-        Err(_) if is_encrypted => {
-            "contains an encrypted private key: remove its passphrase with `openssl pkey`"
-        }
-        // The message of the parser is not shown, because it may contain a part of the key.
-        Err(_) => "contains no private key in PEM format",
-    })
+    let used = [CERTIFICATE, PRIVATE_KEY];
+    let key = read(field, file, &used, |file| {
+        Ok(any_supported_type(file.key()?))
+    })?;
+    let what = format!("contains a private key of an unsupported type; {SUPPORTED_KEYS}");
+    key.ok().or_else(|| field.reject_file(what))
 }

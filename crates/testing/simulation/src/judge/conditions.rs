@@ -265,6 +265,7 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         | Type::SessionLeftBehind
         | Type::ReloadRejected
         | Type::ReloadWaiting
+        | Type::CredentialsNotRenewed
         | Type::CertificateExpiring => false,
     }
 }
