@@ -20,6 +20,7 @@ sessions:
     #   client_authentication: basic                # or body
     #   scope: telemetry.write
     #   audience: https://ingest.example.com
+    #   tls: { ca_file: /etc/mqtt-bridge/login-ca.pem }    # for the token server
     # headers: { X-Api-Key: "${API_KEY}" }
     # signature: { secret_file: /run/secrets/signing, format: standard_webhooks }
     # proxy: { url: "http://proxy.example.com:3128" }

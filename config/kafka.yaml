@@ -11,6 +11,7 @@ sessions:
     # username: plant-7
     # password_file: /run/secrets/kafka     # or password
     # sasl_mechanism: PLAIN
+    # token_file: /run/secrets/kafka        # OAUTHBEARER, in place of the three above; or token, or oauth2
     # group: plant-7.cluster
     # start: earliest
     # properties: { compression.type: zstd }

@@ -9,7 +9,7 @@ sessions:
   nats:
     url: nats://localhost:4222          # natss:// is TLS
     # credentials_file: /run/secrets/plant-7.creds
-    # username: plant-7                 # or token, or token_file
+    # username: plant-7                 # or token, token_file or oauth2
     # password_file: /run/secrets/nats  # or password
     # tls_first: false
     # inbox_prefix: _INBOX

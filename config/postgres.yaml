@@ -10,6 +10,7 @@ sessions:
     url: postgres://bridge@localhost:5432/plant     # encrypted, unless the host is this machine
     # password_file: /run/secrets/database          # or password
     # ca_file: /etc/mqtt-bridge/database-ca.pem
+    # crl_file: /etc/mqtt-bridge/database-crl.pem
     # certificate_file: /etc/mqtt-bridge/database.pem
     # key_file: /etc/mqtt-bridge/database.key
     # allow_plaintext_credentials: false

@@ -9,7 +9,8 @@ sessions:
   rabbitmq:
     url: amqp://localhost:5672          # amqps:// is TLS; a path names the virtual host
     # username: plant-7                 # the default is guest
-    # password_file: /run/secrets/rabbitmq      # or password
+    # password_file: /run/secrets/rabbitmq      # or password, or oauth2
+    # max_message_size: 16 MiB
 
 routes:
   telemetry:

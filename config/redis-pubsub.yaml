@@ -9,7 +9,8 @@ sessions:
     url: redis+pubsub://localhost:6379  # rediss+pubsub:// is TLS
     separator: ":"
     # username: plant-7
-    # password_file: /run/secrets/redis     # or password
+    # password_file: /run/secrets/redis     # or password, or oauth2
+    # max_message_size: 16 MiB
 
 routes:
   telemetry:

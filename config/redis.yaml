@@ -9,7 +9,7 @@ sessions:
   redis:
     url: redis://localhost:6379/0       # rediss:// is TLS
     # username: plant-7
-    # password_file: /run/secrets/redis     # or password
+    # password_file: /run/secrets/redis     # or password, or oauth2
     # sentinel:                             # then `url` is a list of Sentinels
     #   master: mymaster
     #   username: plant-7
@@ -20,6 +20,7 @@ sessions:
     # group: plant-7.redis
     # start: earliest
     # claim_after: 30s
+    # max_message_size: 16 MiB
 
 routes:
   telemetry:

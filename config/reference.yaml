@@ -39,13 +39,17 @@ limits:
 #     # certificate of the server. Only sslmode=disable in the URL turns this off. The user must be allowed to create
 #     # tables.
 #     url: postgres://bridge@db.example.com:5432/bridge
-#     # The password, from the environment or from a file. Set only one of the two. The bridge reads the file for each
-#     # connection.
+#     # The password, from the environment or from a file. Set only one of the two. The bridge notices a change of the
+#     # file within seconds.
 #     password: ${DATABASE_PASSWORD}
 #     # password_file: /run/secrets/database
+#     # In place of a password: tokens from a server. The fields are those of `oauth2` in the session `cloud` below.
+#     # oauth2: { token_url: "https://login.example.com/token", client_id: bridge, client_secret_file: /run/secrets/oauth2 }
 #     # The authorities that may have issued the certificate of the database. The default is those that the operating
 #     # system trusts.
 #     # ca_file: /etc/mqtt-bridge/tls/db-ca.pem
+#     # The revocation lists of these authorities.
+#     # crl_file: /etc/mqtt-bridge/tls/db-crl.pem
 #     # The client certificate of the bridge and its key. Set both or neither.
 #     # certificate_file: /etc/mqtt-bridge/tls/db-client.pem
 #     # key_file: /etc/mqtt-bridge/tls/db-client.key
@@ -80,7 +84,7 @@ trail:
 # stored in the same place as the trail, and works only if the trail is on. Without this section, the bridge archives
 # only the routes that have a section `archive` of their own.
 archive:
-  # How long the bridge keeps a message.
+  # How long the bridge keeps a message. Messages that are older than `trail.keep` are unverified.
   keep: 24h
   # The disk space for the messages. The bridge deletes the oldest ones first.
   max_bytes: 1 GiB
@@ -171,13 +175,17 @@ lease:
   # For `store: postgres`: the database. Example. The connection to another host is encrypted, and the bridge verifies the
   # certificate of the server. Only sslmode=disable in the URL turns this off.
   url: postgres://bridge@db.example.com:5432/bridge
-  # The password, from the environment or from a file. Set only one of the two. The bridge reads the file for each
-  # connection.
+  # The password, from the environment or from a file. Set only one of the two. The bridge notices a change of the
+  # file within seconds.
   # password: ${LEASE_PASSWORD}
   # password_file: /run/secrets/lease
+  # In place of a password: tokens from a server. The fields are those of `oauth2` in the session `cloud` below.
+  # oauth2: { token_url: "https://login.example.com/token", client_id: bridge, client_secret_file: /run/secrets/oauth2 }
   # The authorities that may have issued the certificate of the database. The default is those that the operating
   # system trusts.
   # ca_file: /etc/mqtt-bridge/tls/db-ca.pem
+  # The revocation lists of these authorities.
+  # crl_file: /etc/mqtt-bridge/tls/db-crl.pem
   # The client certificate of the bridge and its key. Set both or neither.
   # certificate_file: /etc/mqtt-bridge/tls/db-client.pem
   # key_file: /etc/mqtt-bridge/tls/db-client.key
@@ -373,6 +381,9 @@ sessions:
       # The authorities that may have issued the certificate of the broker. The default is those that the operating
       # system trusts.
       # ca_file: /etc/mqtt-bridge/tls/ca.pem
+      # Certificate revocation lists, in PEM or DER. The bridge refuses a certificate that is on a list, or whose issuer
+      # has no list in this file.
+      # crl_file: /etc/mqtt-bridge/tls/crl.pem
       # Instead of `ca_file`: the certificate of the broker itself. The bridge accepts only the certificates in this file,
       # under any name.
       # pinned_certificate_file: /etc/mqtt-bridge/tls/broker.pem
@@ -422,6 +433,33 @@ sessions:
     username: plant-7
     password: ${CLOUD_PASSWORD:-only-for-this-sample}
     # password_file: /run/secrets/cloud
+
+    # In place of a password: the bridge gets tokens from an OAuth 2 server, and renews them. See docs/src/logins.md.
+    # oauth2:
+    #   # Required. The URL that issues tokens, and the id of the client.
+    #   token_url: https://login.example.com/token
+    #   client_id: plant-7
+    #   # Required: one of the two.
+    #   client_secret_file: /run/secrets/oauth2
+    #   # client_secret: ${CLIENT_SECRET}
+    #   # How the id and the secret are sent: basic (in the header Authorization) or body.
+    #   client_authentication: basic
+    #   # Example. The scopes, separated by spaces, and the audience, which some servers require.
+    #   scope: telemetry.write
+    #   audience: https://cloud.example.com
+    #   # Example. The fields of `tls` above, for the token server. The section of the session does not apply to it.
+    #   tls: { ca_file: /etc/mqtt-bridge/tls/login-ca.pem }
+
+    # Only for MQTT 5. Example. The method of enhanced authentication. The bridge sends `token`, `token_file` or the
+    # tokens of `oauth2` with it, and renews them on the open connection.
+    # authentication_method: OAUTH2-JWT
+    # token: ${CLOUD_TOKEN}
+    # token_file: /run/secrets/cloud-token
+
+    # With `preset: azure-iot-hub`, in place of a password: the key of the device, from which the bridge makes SAS tokens.
+    # Set only one of the two.
+    # shared_access_key: ${DEVICE_KEY}
+    # shared_access_key_file: /run/secrets/device-key
 
     # Credentials that would cross a network unencrypted (to the broker, in a header, or to a proxy) are an error,
     # unless this is true.

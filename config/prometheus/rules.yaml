@@ -226,12 +226,23 @@ groups:
           summary: "No replica of {{ $labels.bridge }} holds the lease, so its exclusive sessions carry nothing"
           runbook: alerts.md#bridgenoactivereplica
 
+      - alert: BridgeCredentialsNotRenewed
+        expr: sum without (type, severity) (bridge_conditions{type="credentials_not_renewed"}) > 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} cannot renew a password, a token or a certificate; do not restart it"
+          runbook: alerts.md#bridgecredentialsnotrenewed
+
       - alert: BridgeCertificateEnds
-        expr: bridge_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        expr: >-
+          bridge_tls_certificate_expiry_timestamp_seconds{kind!="revocation_list"} - time() < 14 * 86400
+          or bridge_tls_certificate_expiry_timestamp_seconds - time() < 3600
         labels: { severity: ticket }
         annotations:
           summary: >-
-            The client certificate of session {{ $labels.session }} of {{ $labels.instance }}
+            {{ if eq $labels.kind "revocation_list" }}A revocation list{{ else }}A certificate ({{ $labels.kind }}){{ end }}
+            of {{ $labels.field }} at {{ $labels.instance }}
             {{ if gt $value 0.0 }}ends in {{ $value | humanizeDuration }}{{ else }}has ended{{ end }}
           runbook: alerts.md#bridgecertificateends
 

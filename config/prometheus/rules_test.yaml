@@ -545,32 +545,50 @@ tests:
               summary: No replica of plant-7 holds the lease, so its exclusive sessions carry nothing
               runbook: alerts.md#bridgenoactivereplica
 
+  - name: BridgeCredentialsNotRenewed
+    interval: 1m
+    input_series:
+      - { series: 'bridge_conditions{job="bridge", instance="a:9090", type="credentials_not_renewed", severity="warning"}', values: 0 1x10 }
+      # The token server was away for three minutes.
+      - { series: 'bridge_conditions{job="bridge", instance="b:9090", type="credentials_not_renewed", severity="warning"}', values: 0 1x2 0x8 }
+    alert_rule_test:
+      - { alertname: BridgeCredentialsNotRenewed, eval_time: 5m30s }
+      - alertname: BridgeCredentialsNotRenewed
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: ticket, job: bridge, instance: "a:9090" }
+            exp_annotations:
+              summary: "a:9090 cannot renew a password, a token or a certificate; do not restart it"
+              runbook: alerts.md#bridgecredentialsnotrenewed
+
   # The time in these tests begins at 0. 14 days are 1209600 seconds.
   - name: BridgeCertificateEnds
     interval: 1m
     input_series:
-      - { series: 'bridge_tls_certificate_expiry_timestamp_seconds{job="bridge", instance="a:9090", session="cloud", role="writer"}', values: 1209660x10 }
-      - { series: 'bridge_tls_certificate_expiry_timestamp_seconds{job="bridge", instance="b:9090", session="cloud", role="writer"}', values: 120x10 }
+      - { series: 'bridge_tls_certificate_expiry_timestamp_seconds{job="bridge", instance="a:9090", field="sessions.cloud.tls.certificate_file", kind="own", session="cloud"}', values: 1209660x10 }
+      - { series: 'bridge_tls_certificate_expiry_timestamp_seconds{job="bridge", instance="b:9090", field="lease.crl_file", kind="revocation_list"}', values: 120x10 }
+      # A list of one day is no reason for an alert.
+      - { series: 'bridge_tls_certificate_expiry_timestamp_seconds{job="bridge", instance="d:9090", field="lease.crl_file", kind="revocation_list"}', values: 86400x10 }
       # This one ends one day later.
-      - { series: 'bridge_tls_certificate_expiry_timestamp_seconds{job="bridge", instance="c:9090", session="cloud", role="writer"}', values: 1296060x10 }
+      - { series: 'bridge_tls_certificate_expiry_timestamp_seconds{job="bridge", instance="c:9090", field="sessions.cloud.tls.certificate_file", kind="own", session="cloud"}', values: 1296060x10 }
     alert_rule_test:
       - alertname: BridgeCertificateEnds
         eval_time: 1m
         exp_alerts:
-          - exp_labels: { severity: ticket, job: bridge, instance: "b:9090", session: cloud, role: writer }
+          - exp_labels: { severity: ticket, job: bridge, instance: "b:9090", field: lease.crl_file, kind: revocation_list }
             exp_annotations:
-              summary: The client certificate of session cloud of b:9090 ends in 1m 0s
+              summary: A revocation list of lease.crl_file at b:9090 ends in 1m 0s
               runbook: alerts.md#bridgecertificateends
       - alertname: BridgeCertificateEnds
         eval_time: 2m
         exp_alerts:
-          - exp_labels: { severity: ticket, job: bridge, instance: "a:9090", session: cloud, role: writer }
+          - exp_labels: { severity: ticket, job: bridge, instance: "a:9090", field: sessions.cloud.tls.certificate_file, kind: own, session: cloud }
             exp_annotations:
-              summary: The client certificate of session cloud of a:9090 ends in 13d 23h 59m 0s
+              summary: A certificate (own) of sessions.cloud.tls.certificate_file at a:9090 ends in 13d 23h 59m 0s
               runbook: alerts.md#bridgecertificateends
-          - exp_labels: { severity: ticket, job: bridge, instance: "b:9090", session: cloud, role: writer }
+          - exp_labels: { severity: ticket, job: bridge, instance: "b:9090", field: lease.crl_file, kind: revocation_list }
             exp_annotations:
-              summary: The client certificate of session cloud of b:9090 has ended
+              summary: A revocation list of lease.crl_file at b:9090 has ended
               runbook: alerts.md#bridgecertificateends
 
   - name: BridgeConfigurationNotApplied

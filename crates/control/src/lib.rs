@@ -169,6 +169,18 @@ pub enum ControlError {
         "the bridge has no archive, so it has no originals; add `archive: {{ keep: 24h }}` to the file, and restart"
     )]
     NoArchive,
+    /// The trail does not cover some selected blocks of the archive, although it is signed or shows a change.
+    #[error(
+        "nothing was sent: the trail does not prove that the bridge wrote the archived messages from {from} to {to}. \
+         That is normal for those of version 0.2.0, and just before a crash; `mqtt-bridge trail verify` says more. To \
+         send them anyway, add --unverified, or `\"unverified\": true` in the API"
+    )]
+    Unverified {
+        /// The first arrival in these blocks.
+        from: bridge_core::Timestamp,
+        /// The last one.
+        to: bridge_core::Timestamp,
+    },
     /// The archive cannot be read or changed.
     #[error("the archive cannot be used: {0}")]
     Archive(String),

@@ -1,25 +1,47 @@
-//! Checks the role of a client, and keeps the content of messages from viewers.
+//! Checks the role of a client, records what it does not allow, and keeps the content of messages from viewers.
+
+use std::sync::Arc;
 
 use axum::body::{Body, to_bytes};
 use axum::extract::{Request, State};
 use axum::http::header;
 use axum::middleware::Next;
-use axum::response::Response;
+use axum::response::{IntoResponse as _, Response};
 use serde_json::Value;
 
+use crate::app::AppState;
 use crate::auth::{AccessRole, Principal};
-use crate::problem::Problem;
+use crate::problem::{Forbidden, Problem};
 use crate::request::is_media;
 
 const HIDDEN: &str = "(the text needs the role reader)";
 
+/// Refuses a client with less than the role `least`. Records this, and also a refusal by the call itself.
 pub(crate) async fn authorize(
     State(least): State<AccessRole>,
     who: Principal,
     request: Request,
     next: Next,
+) -> Response {
+    let app = request.extensions().get::<Arc<AppState>>().cloned();
+    let (method, uri) = (request.method().clone(), request.uri().clone());
+    let response = match who.require(least, "this call") {
+        Ok(()) => next.run(request).await,
+        Err(refusal) => Problem::from(refusal).into_response(),
+    };
+    if let Some((app, Forbidden(why))) = app.zip(response.extensions().get()) {
+        // The query is left out: it may have content that a reader of the trail must not see.
+        app.record_forbidden(&who, format_args!("{method} {}", uri.path()), why);
+    }
+    response
+}
+
+/// Takes the content of messages out of the answer for a viewer.
+pub(crate) async fn hide_content(
+    who: Principal,
+    request: Request,
+    next: Next,
 ) -> Result<Response, Problem> {
-    who.require(least, "this call")?;
     let response = next.run(request).await;
     if who.reads_content() || !is_media(response.headers(), "application/json") {
         return Ok(response);

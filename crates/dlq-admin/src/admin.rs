@@ -179,6 +179,7 @@ async fn watch(app: Arc<AppState>, certificates: Option<Arc<ServerCertificate>>)
                 app.auth.set_tokens(&tokens);
             }
             app.auth.reload_tokens();
+            app.record_forbidden_counts(Some(now));
             if let Some(certificates) = certificates {
                 reload_certificate(&certificates);
             }

@@ -14,9 +14,11 @@ use tokio::sync::Semaphore;
 use tokio_util::task::TaskTracker;
 use tracing::error;
 
+use crate::api::turns::CallTurns;
 use crate::audit::{AuditRecord, Auditor};
 use crate::auth::{Auth, Principal};
 use crate::bridge::ManagedBridge;
+use crate::forbidden::ForbiddenCalls;
 use crate::mailbox::{CallState, ForwardedRequest, ForwardedResponse, Mailbox};
 use crate::problem::{Problem, ProblemKind};
 use crate::rates::RateWindow;
@@ -33,6 +35,8 @@ pub(crate) struct AppState {
     pub(crate) control: Control,
     pub(crate) auth: Arc<Auth>,
     pub(crate) auditor: Auditor,
+    forbidden: Mutex<ForbiddenCalls>,
+    pub(crate) turns: CallTurns,
     /// Locked while a call reads the actions in the trail.
     reading_actions: Arc<tokio::sync::Mutex<()>>,
     /// Locked while a call tries a message against steps.
@@ -70,6 +74,8 @@ impl AppState {
         Self {
             mailbox,
             auditor: Auditor::new(control.trail(), clock.clone()),
+            forbidden: Mutex::default(),
+            turns: CallTurns::default(),
             reading_actions: Arc::default(),
             explaining: Arc::default(),
             bridge,
@@ -144,6 +150,27 @@ impl AppState {
         self.auditor.record(who.actor(), action, what)
     }
 
+    /// Records a call that the role of `who` does not allow, or only counts it if there are too many.
+    pub(crate) fn record_forbidden(&self, who: &Principal, call: impl Display, why: &str) {
+        let is_recorded = self
+            .forbidden
+            .lock()
+            .add(who.actor(), self.clock.monotonic());
+        if is_recorded {
+            self.audit(who, "forbidden", call).refused(why);
+        }
+    }
+
+    /// Records the number of the calls that were only counted, once their minute is over at `now`, or else at once.
+    pub(crate) fn record_forbidden_counts(&self, now: Option<Duration>) {
+        let counts = self.forbidden.lock().take_unrecorded(now);
+        for (actor, count) in counts {
+            let what = format_args!("further calls within a minute: {count}");
+            let record = self.auditor.record(actor, "forbidden", what);
+            record.refused("the role does not allow them");
+        }
+    }
+
     /// Reads the trail in a thread that may block. Only one call at a time does, also after its
     /// client has disconnected, because it has all actions in memory.
     pub(crate) async fn read_trail<T: Send + 'static>(
@@ -171,6 +198,7 @@ impl AppState {
 
     /// Waits until all changes have ended.
     pub(crate) async fn end(&self) {
+        self.record_forbidden_counts(None);
         self.changes.close();
         self.changes.wait().await;
     }

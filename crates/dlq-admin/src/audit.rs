@@ -29,10 +29,11 @@ const TRAIL_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_TEXT: usize = 2_000;
 
 /// Each action that the trail can have. `purge` is from earlier releases.
-pub(crate) const ACTIONS: [&str; 20] = [
+pub(crate) const ACTIONS: [&str; 21] = [
     "cancel",
     "delete",
     "export",
+    "forbidden",
     "give-up",
     "import",
     "inject",
@@ -131,6 +132,15 @@ impl AuditRecord {
     pub(crate) fn log_only(mut self) -> Self {
         self.auditor.trail = Trail::default();
         self
+    }
+
+    /// Records an action that has not begun, because it was refused. Nothing waits for the trail.
+    pub(crate) fn refused(self, why: impl Display) {
+        let mut guard = AuditGuard {
+            record: self,
+            if_dropped: Some(""),
+        };
+        guard.ended(format_args!("nothing was done: {why}"));
     }
 
     /// Records that the action is about to begin, and waits until the trail has that on disk.

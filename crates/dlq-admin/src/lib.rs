@@ -32,6 +32,7 @@ mod auth;
 mod bridge;
 pub mod client;
 mod error;
+mod forbidden;
 mod guard;
 mod listener;
 mod local;

@@ -147,6 +147,10 @@ pub(crate) struct ProblemDetails {
     column: Option<usize>,
 }
 
+/// Marks the response to a call that the role of the client does not allow, and says why.
+#[derive(Debug, Clone)]
+pub(crate) struct Forbidden(pub(crate) String);
+
 impl Problem {
     pub(crate) fn detail(&self) -> &str {
         &self.detail
@@ -270,6 +274,9 @@ impl From<ControlError> for Problem {
                 Self::new(ProblemKind::Invalid, error.to_string())
             }
             ControlError::NoArchive => Self::new(ProblemKind::NotResent, error.to_string()),
+            ControlError::Unverified { .. } => {
+                Self::new(ProblemKind::ConfirmationNeeded, error.to_string()).field("unverified")
+            }
             ControlError::Archive(_) => Self::new(ProblemKind::StoreUnavailable, error.to_string()),
             ControlError::NoSuchSession
             | ControlError::NoSuchRoute
@@ -334,6 +341,7 @@ impl From<ControlError> for Problem {
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
         let (status, slug, title) = self.kind.facts();
+        let forbidden = (self.kind == ProblemKind::RoleNeeded).then(|| self.detail.clone());
         let details = ProblemDetails {
             kind: format!("urn:bridge:problem:{slug}"),
             title,
@@ -348,6 +356,9 @@ impl IntoResponse for Problem {
         let mut response = Response::new(Body::from(body));
         *response.status_mut() =
             StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+        if let Some(why) = forbidden {
+            response.extensions_mut().insert(Forbidden(why));
+        }
         if self.is_elsewhere {
             response.extensions_mut().insert(Elsewhere);
         }

@@ -1,8 +1,10 @@
 //! The archive: each received message as it came, in the blocks and the storages of the trail. For
 //! the design see `docs/src/design-storage.md#the-archive`.
 
+pub(crate) mod check;
 mod erase;
 mod scan;
+pub(crate) mod seal;
 
 use std::io;
 use std::sync::Arc;
@@ -10,15 +12,19 @@ use std::time::Instant;
 
 use bridge_core::{Clock, MemoryBudget, Name, StoredMessage, Timestamp};
 
+use self::check::ArchiveChecker;
+pub use self::check::ArchiveReport;
 pub use self::erase::ErasedPart;
 pub use self::scan::{ArchiveBlock, ArchiveQuery, ArchiveScan};
-use crate::audit::AuditOptions;
+use self::seal::Sealer;
+pub use self::seal::TrailOpener;
+use crate::Trail;
 use crate::block::messages::ReceiveKind;
 use crate::gap::{GapCause, TrailGap};
 use crate::query::TrailQuery;
 use crate::recorder::{Recorder, TrailThread};
 use crate::search;
-use crate::storage::TrailStorage;
+use crate::storage::{TrailSegment, TrailStorage};
 use crate::writer::{TrailRetention, TrailWriter};
 
 /// Keeps and finds received messages. Cheap to clone. The default keeps nothing.
@@ -33,10 +39,16 @@ pub struct Archive {
     is_written: bool,
     /// Why it could not be opened.
     open_problem: Option<Arc<str>>,
+    sealer: Sealer,
 }
 
+/// How far an archive was written at one moment.
+#[derive(Debug, Clone)]
+pub struct ArchiveSnapshot(Vec<TrailSegment>);
+
 impl Archive {
-    /// Opens the archive in `storage` and starts to write. Its chain must have no other writer.
+    /// Opens the archive in `storage` and starts to write. Its chain must have no other writer. `trail` records
+    /// what is written, so its thread has to end after that of the archive.
     ///
     /// # Errors
     /// A folder cannot be read, or the writer thread cannot be started.
@@ -44,18 +56,17 @@ impl Archive {
         storage: Arc<dyn TrailStorage>,
         limits: TrailRetention,
         memory: MemoryBudget,
+        trail: &Trail,
         clock: Arc<dyn Clock>,
     ) -> io::Result<(Self, TrailThread)> {
-        let audit = AuditOptions {
-            is_archive: true,
-            ..AuditOptions::default()
-        };
+        let sealer = trail.sealer();
         storage.recover()?;
-        let writer = TrailWriter::open_now(storage.clone(), limits, audit, &*clock)?;
+        let writer = TrailWriter::open_archive(storage.clone(), limits, sealer.clone(), &*clock)?;
         let (recorder, thread) = TrailThread::start("archive", writer, storage.is_shared(), clock)?;
         recorder.limit_memory(memory);
         let archive = Self {
             recorder: Some(recorder),
+            sealer,
             ..Self::reading(storage, true)
         };
         Ok((archive, thread))
@@ -69,6 +80,13 @@ impl Archive {
             storage: Some(storage),
             ..Self::default()
         }
+    }
+
+    /// The same archive for a command that has locked the data folder. An erasure opens the trail with `open`.
+    #[must_use]
+    pub fn with_closed_trail(self, open: Arc<TrailOpener>) -> Self {
+        let sealer = Sealer::Closed(open);
+        Self { sealer, ..self }
     }
 
     /// Stands in for an archive that could not be opened. It keeps nothing, and says why.
@@ -166,11 +184,47 @@ impl Archive {
     /// # Errors
     /// The archive is off, or its storage cannot be read.
     pub fn scan<'a>(&'a self, query: &'a ArchiveQuery) -> io::Result<ArchiveScan<'a>> {
+        Ok(ArchiveScan::new(self.storage()?, self.snapshot()?.0, query))
+    }
+
+    /// Notes which blocks are written by now. This call blocks the thread.
+    ///
+    /// # Errors
+    /// The archive is off, or its storage cannot be read.
+    pub fn snapshot(&self) -> io::Result<ArchiveSnapshot> {
+        Ok(ArchiveSnapshot(self.storage()?.catalog()?.segments))
+    }
+
+    /// Compares the blocks of `written` in the period of `query` with `trail`, and begins to read them. The scan has a
+    /// gap in place of each forged block, and of each unverified one unless `reads_unverified` agrees after the
+    /// comparison. The trail must have been flushed after the archive, and that after `written` was noted. This call
+    /// blocks the thread.
+    ///
+    /// # Errors
+    /// The archive is off, or one of the two storages cannot be read.
+    pub fn checked_scan<'a>(
+        &'a self,
+        (written, query): (ArchiveSnapshot, &'a ArchiveQuery),
+        trail: &Trail,
+        reads_unverified: impl FnOnce(&ArchiveReport) -> bool,
+    ) -> io::Result<(ArchiveScan<'a>, ArchiveReport)> {
+        let storage = self.storage()?;
+        let first = written.0.iter().find(|it| query.may_be_in(it));
+        let first = first.map_or(u64::MAX, |it| it.number);
+        let since = query.since.map_or(0, Timestamp::as_millis).min(first);
+        let Some((seals, has_gaps)) = trail.archive_seals(since)? else {
+            let scan = ArchiveScan::new(storage, written.0, query);
+            return Ok((scan, ArchiveReport::default()));
+        };
+        let checker = ArchiveChecker::new(storage, seals, has_gaps)?;
+        let report = checker.report(query, Some(&written.0))?;
+        let scan = ArchiveScan::new(storage, written.0, query);
+        Ok((scan.checked(checker, reads_unverified(&report)), report))
+    }
+
+    fn storage(&self) -> io::Result<&dyn TrailStorage> {
         let storage = self.storage.as_deref();
-        ArchiveScan::new(
-            storage.ok_or_else(|| io::Error::other("the archive is off"))?,
-            query,
-        )
+        storage.ok_or_else(|| io::Error::other("the archive is off"))
     }
 }
 

@@ -13,6 +13,4 @@ pub struct AuditOptions {
     pub data_dir: Option<PathBuf>,
     /// Whether an action is refused if it cannot be recorded.
     pub refuses_unrecorded: bool,
-    /// The chain is that of the archive. It proves nothing, so it has no record of its deletions.
-    pub is_archive: bool,
 }

@@ -2,13 +2,14 @@
 //!
 //! | field | encoding |
 //! |---|---|
-//! | kind | one byte: 0 records, 1 event, 2 close, 3 messages; plus 128 if the block is signed |
+//! | kind | one byte: 0 records, 1 event, 2 close, 3 messages, 4 seals; plus 128 if the block is signed |
 //! | when it was written | varint, in milliseconds |
 //! | stamp | varint; it counts from the time before it |
 //! | content of *records* | see [`records`] |
 //! | content of *event* | the position of the previous event in the segment or 0 (varint), and the bytes of the event |
 //! | content of *close* | whether the run ends (one byte), the number of lost records (varint), and the filter of the segment's keys |
 //! | content of *messages* | see [`messages`]; only the archive has this kind |
+//! | content of *seals* | see [`seal`](crate::archive::seal); only the trail has this kind |
 //! | signature, if the block is signed | 64 bytes; see [`sign`](crate::segment::sign) |
 
 mod columns;
@@ -20,11 +21,13 @@ use bridge_core::codec::{ByteReader, DecodeError, put_varint};
 
 use self::messages::{MessageBlock, MessageColumns};
 use self::records::{PathDictionary, RecordBlock, RecordColumns};
+use crate::archive::seal::ArchiveRecord;
 
 const RECORDS: u8 = 0;
 const EVENT: u8 = 1;
 const CLOSE: u8 = 2;
 const MESSAGES: u8 = 3;
+const SEALS: u8 = 4;
 /// Added to the kind of a block that ends with a signature.
 pub(crate) const SIGNED: u8 = 0x80;
 
@@ -46,6 +49,8 @@ pub(crate) enum BlockContent<'a> {
     Records(RecordBlock<'a>),
     /// Received messages.
     Messages(MessageBlock<'a>),
+    /// Records about the archive.
+    Seals(&'a [u8]),
     /// Something else that belongs into the chain. The trail does not look into its bytes.
     Event { previous: u64, bytes: &'a [u8] },
     /// The last block of a segment that was finished properly.
@@ -83,6 +88,7 @@ impl<'a> TrailBlock<'a> {
         let content = match kind & !SIGNED {
             RECORDS => BlockContent::Records(RecordBlock::read(reader)?),
             MESSAGES => BlockContent::Messages(MessageBlock::read(reader)?),
+            SEALS => BlockContent::Seals(reader.rest()),
             EVENT => BlockContent::Event {
                 previous: reader.varint()?,
                 bytes: reader.rest(),
@@ -129,6 +135,14 @@ impl BlockEncoder {
     pub(crate) fn messages(self, columns: &MessageColumns, lost: u64) -> Vec<u8> {
         let mut out = self.begin(MESSAGES);
         columns.encode(&mut out, lost, self.now);
+        out
+    }
+
+    pub(crate) fn seals(self, records: &[ArchiveRecord]) -> Vec<u8> {
+        let mut out = self.begin(SEALS);
+        for record in records {
+            record.write(&mut out);
+        }
         out
     }
 

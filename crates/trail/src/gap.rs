@@ -36,6 +36,8 @@ pub enum GapCause {
     NotShared,
     /// A block of the segment with this name is damaged.
     Damaged(String),
+    /// A block of the segment of the archive with this name is not what the trail has recorded.
+    Forged(String),
     /// So many entries could not be written.
     Lost(u64),
 }
@@ -100,6 +102,11 @@ impl fmt::Display for TrailGap {
             GapCause::Damaged(segment) => write!(
                 f,
                 "a block of {segment} is damaged: the messages that it got {period} are missing"
+            ),
+            GapCause::Forged(segment) => write!(
+                f,
+                "a block of {segment} is not what the bridge wrote: its messages from {period} are left out; \
+                 run `mqtt-bridge trail verify`"
             ),
             GapCause::Lost(count) => write!(
                 f,

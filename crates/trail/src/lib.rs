@@ -11,7 +11,7 @@
 //! ([`Trail::incidents`]), and can be signed.
 //!
 //! The trail never contains a payload, only its length, its digest, and the key that a route names.
-//! The [`Archive`] has the received messages themselves, in a chain of its own.
+//! The [`Archive`] has the received messages themselves, in a chain of its own, which the trail covers.
 
 mod archive;
 mod audit;
@@ -52,7 +52,11 @@ use std::time::Instant;
 use bridge_core::{Clock, ClockHistory, Message, Timestamp};
 use tracing::warn;
 
-pub use self::archive::{Archive, ArchiveBlock, ArchiveQuery, ArchiveScan, ErasedPart};
+use self::archive::seal::{ArchiveSeals, Sealer};
+pub use self::archive::{
+    Archive, ArchiveBlock, ArchiveQuery, ArchiveReport, ArchiveScan, ArchiveSnapshot, ErasedPart,
+    TrailOpener,
+};
 pub use self::audit::AuditOptions;
 pub use self::block::messages::{ArchivedMessage, ReceiveKind};
 pub use self::chain::{ChainHash, InvalidChainHash};
@@ -203,7 +207,6 @@ impl Trail {
             signing_key: None,
             data_dir: Some(data_dir.to_owned()),
             refuses_unrecorded,
-            is_archive: false,
         });
         let spool = Some(Arc::new(SpoolWriter::new(data_dir)));
         Self {
@@ -222,6 +225,39 @@ impl Trail {
     /// The archive beside this trail. It may be off.
     pub const fn archive(&self) -> &Archive {
         &self.archive
+    }
+
+    /// Where the records about an archive go.
+    fn sealer(&self) -> Sealer {
+        match (&self.recorder, self.open_problem.clone()) {
+            (Some(recorder), _) => Sealer::Running(recorder.clone()),
+            (None, Some(why)) => {
+                Sealer::Closed(Arc::new(move || Err(io::Error::other(why.to_string()))))
+            }
+            (None, None) => Sealer::Off,
+        }
+    }
+
+    /// What this trail has recorded about the archive from the time `since` on, in milliseconds, and whether it may
+    /// lack some of that. `None` if the trail is off.
+    fn archive_seals(&self, since: u64) -> io::Result<Option<(ArchiveSeals, bool)>> {
+        let options = VerifyOptions {
+            keys: self
+                .audit
+                .signing_key
+                .iter()
+                .map(SigningKey::public)
+                .collect(),
+            ..VerifyOptions::default()
+        };
+        let storage = self.storage.as_deref();
+        let seals = storage.map(|storage| verify::archive_seals(storage, &options, since));
+        seals.transpose()
+    }
+
+    /// Whether this process signs the trail.
+    pub fn is_signed(&self) -> bool {
+        self.audit.signing_key.is_some()
     }
 
     /// The same trail for the messages of a route with this `trail_key`.

@@ -13,6 +13,7 @@ use futures_channel::oneshot;
 use parking_lot::{Condvar, Mutex, MutexGuard};
 use tracing::{error, warn};
 
+use crate::archive::seal::ArchiveRecord;
 use crate::block::messages::MessageColumns;
 use crate::block::records::RecordColumns;
 use crate::key;
@@ -27,6 +28,9 @@ const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_WAIT: Duration = Duration::from_secs(2);
 /// With more unwritten blocks than this, messages wait for the writer, because a kill would lose them all.
 const MAX_WAITING_BLOCKS: usize = 3;
+
+/// How long a seal of the archive may wait if the trail is neither signed nor shared. Each one costs a write to the disk.
+const SEAL_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The counts of this many minutes wait for a storage that fails. The oldest ones are forgotten first.
 const MAX_WAITING_MINUTES: usize = 1_440;
@@ -73,6 +77,11 @@ struct RecordBuffer {
     /// Their size in bytes.
     event_bytes: usize,
     minutes: VecDeque<(RecordedTime, MessageCounts)>,
+    /// The records about the archive that are not written yet, and since when the first one waits.
+    archive_records: Vec<ArchiveRecord>,
+    unsealed_since: Option<Instant>,
+    /// A copy of [`TrailWriter::seals_at_once`].
+    seals_at_once: bool,
     /// How many records were lost since the last block.
     lost: u64,
     /// How many were lost before that.
@@ -149,6 +158,7 @@ impl TrailThread {
     ) -> io::Result<(Arc<Recorder>, Self)> {
         let recorder = Arc::new(Recorder::default());
         recorder.lock().begins = writer.begins;
+        recorder.lock().seals_at_once = writer.seals_at_once();
         let inner = recorder.clone();
         let thread = std::thread::Builder::new().name(name.to_owned());
         let thread = Some(thread.spawn(move || {
@@ -242,10 +252,20 @@ impl RecordBuffer {
                     || self.message_bytes as u64 >= self.budget.archive() / 8)
     }
 
+    fn should_seal(&self) -> bool {
+        self.unsealed_since.is_some_and(|since| {
+            self.seals_at_once
+                || self.closing
+                || !self.flushes.is_empty()
+                || since.elapsed() >= SEAL_INTERVAL
+        })
+    }
+
     fn is_idle(&self) -> bool {
         self.records.is_empty()
             && self.messages.is_empty()
             && self.minutes.is_empty()
+            && !self.should_seal()
             && self.problem.is_none()
             && !self.has_less_space
             && !self.should_flush()
@@ -349,6 +369,20 @@ impl Recorder {
         }
         waiting.minutes.push_back(minute);
         self.changed.notify_one();
+    }
+
+    /// Returns `false` if the writer has ended.
+    pub(crate) fn add_archive_records(&self, records: &[ArchiveRecord]) -> bool {
+        let mut waiting = self.lock();
+        for record in records {
+            waiting.archive_records.retain(|it| !record.replaces(it));
+            waiting.archive_records.push(*record);
+        }
+        waiting.unsealed_since.get_or_insert_with(Instant::now);
+        if waiting.should_seal() {
+            self.changed.notify_one();
+        }
+        !waiting.has_ended
     }
 
     pub(crate) fn begins(&self) -> Option<Timestamp> {
@@ -519,6 +553,7 @@ impl Recorder {
         let (began, mut waiting) = (Instant::now(), self.lock());
         let (record_blocks, events) = (waiting.records.len(), waiting.events.len());
         let (blocks, closing) = (waiting.messages.len(), waiting.closing);
+        let should_seal = waiting.should_seal();
         waiting.has_less_space = false;
         if let Some(bytes) = waiting.max_bytes {
             writer.set_max_bytes(bytes);
@@ -560,6 +595,13 @@ impl Recorder {
             waiting.event_bytes -= event.len();
             drop(waiting);
             writer.write_event(event, clock.wall())?;
+        }
+        if should_seal {
+            let mut waiting = self.lock();
+            waiting.unsealed_since = None;
+            let records = std::mem::take(&mut waiting.archive_records);
+            drop(waiting);
+            writer.write_seals(records, clock.wall())?;
         }
         let next_minute = || self.lock().minutes.pop_front();
         while let Some(minute) = next_minute() {

@@ -230,7 +230,7 @@ impl<'a> BlockReader<'a> {
     }
 
     /// What replaces the block that [`BlockReader::next`] has just found. `body` has the length of
-    /// the old one. The block keeps its chain, which nobody verifies in the archive.
+    /// the old one. The block keeps its chain, so that the next block still follows it.
     pub(crate) fn replacement(
         &self,
         chain: ChainHash,

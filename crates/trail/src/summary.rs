@@ -44,6 +44,7 @@ impl SegmentSummary {
                 self.keys = self.keys.saturating_add(records.key_count);
             }
             BlockContent::Messages(messages) => self.add_entries(messages.summary),
+            BlockContent::Seals(_) => {}
             BlockContent::Event { .. } => self.last_event = at,
             BlockContent::Close { lost, .. } => {
                 self.close = at;

@@ -1,11 +1,14 @@
-//! Checks that the trail has not been changed since it was written. The chapter "Who did what" of the
+//! Checks that the trail and the archive have not been changed since they were written. The chapter "Who did what" of the
 //! book says what this proves.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::Arc;
 use std::{fmt, io};
 
 use bridge_core::Timestamp;
 
+use crate::archive::check::{self, ArchiveReport};
+use crate::archive::seal::{ArchiveRecord, ArchiveSeals};
 use crate::block::{BlockContent, TrailBlock};
 use crate::chain::ChainHash;
 use crate::chain_event::{ChainEvent, RetentionRecord};
@@ -25,6 +28,8 @@ pub struct VerifyOptions {
     pub checkpoints: Vec<Checkpoint>,
     /// The hash of a block to look for.
     pub contains: Option<ChainHash>,
+    /// The archive to compare with the trail.
+    pub archive: Option<Arc<dyn TrailStorage>>,
 }
 
 /// The result of checking the whole trail.
@@ -63,12 +68,16 @@ pub struct VerifyReport {
     /// If a chain begins with intact segments without signatures, and a signed one follows them: when
     /// that one began. They were not changed after that.
     pub signed_since: Option<Timestamp>,
+    /// Whether the trail has records about an archive.
+    pub covers_archive: bool,
+    /// The state of [`VerifyOptions::archive`]. Its problems are moved to `problems`.
+    pub archive: Option<ArchiveReport>,
     /// All problems.
     pub problems: Vec<IntegrityError>,
 }
 
 /// A change that the writer did not make.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct IntegrityError {
     /// The name of the segment, or of the checkpoints.
     pub segment: String,
@@ -81,7 +90,7 @@ pub struct IntegrityError {
 }
 
 /// What is wrong.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum IntegrityErrorKind {
     /// The bytes of the block are not those that were written.
     Changed,
@@ -105,6 +114,12 @@ pub enum IntegrityErrorKind {
     CheckpointNotSigned,
     /// The retention has deleted the blocks of all checkpoints.
     CheckpointsTooOld,
+    /// The block of the archive is neither what the bridge wrote, nor the result of a recorded erasure.
+    ArchiveChanged,
+    /// The segment of the archive has another chain than the trail has recorded.
+    ArchiveReplaced,
+    /// The segment of the archive ends before the block that the trail has recorded.
+    ArchiveShortened,
 }
 
 /// One check while it runs.
@@ -123,6 +138,7 @@ struct Verifier<'a> {
     /// Whether all segments of the current chain so far are intact and have no signature; `None`
     /// before the first one.
     begins_unsigned: Option<bool>,
+    seals: ArchiveSeals,
 }
 
 impl fmt::Display for IntegrityError {
@@ -163,6 +179,17 @@ impl fmt::Display for IntegrityError {
             Kind::CheckpointsTooOld => {
                 f.write_str("the retention has deleted this block, so it proves nothing: use a newer one")
             }
+            Kind::ArchiveChanged => write!(
+                f,
+                "the bridge has not written the block at byte {at}, and the trail has no erasure that explains it"
+            ),
+            Kind::ArchiveReplaced => f.write_str(
+                "it is not what the bridge wrote: its messages were changed, or it is from another archive",
+            ),
+            Kind::ArchiveShortened => write!(
+                f,
+                "it ends at byte {at}, but the bridge wrote more: its end was removed, or it is an older copy"
+            ),
         }?;
         match self.after {
             Some(after) => write!(f, "; the last intact record before it is from {after}"),
@@ -171,13 +198,66 @@ impl fmt::Display for IntegrityError {
     }
 }
 
-/// Checks all chains of the trail in `storage`.
+/// Checks all chains of the trail in `storage`, and the archive of `options`.
 ///
 /// # Errors
 ///
 /// Fails if the storage cannot be read. Changed or missing blocks are not an error: the report lists
 /// them.
 pub fn verify(storage: &dyn TrailStorage, options: &VerifyOptions) -> io::Result<VerifyReport> {
+    let check = || {
+        let (mut report, seals) = check_trail(storage, options, 0)?;
+        let archive = options.archive.as_deref();
+        report.archive = archive.map(|it| check::check_all(it, seals)).transpose()?;
+        Ok::<_, io::Error>(report)
+    };
+    let take_problems = |report: &mut VerifyReport| {
+        let problems = report.archive.as_mut().map(|it| &mut it.problems);
+        problems.map(std::mem::take).unwrap_or_default()
+    };
+    let mut report = check()?;
+    let mut problems = take_problems(&mut report);
+    if !problems.is_empty() {
+        // An erasure or the retention may have come after the trail was read. By now the trail has its record.
+        report = check()?;
+        let still_there: HashSet<_> = take_problems(&mut report).into_iter().collect();
+        problems.retain(|problem| still_there.contains(problem));
+        report.problems.append(&mut problems);
+    }
+    Ok(report)
+}
+
+/// What the trail has recorded about the archive from the time `since` on, in milliseconds, and whether it may lack
+/// some of that.
+pub(crate) fn archive_seals(
+    storage: &dyn TrailStorage,
+    options: &VerifyOptions,
+    since: u64,
+) -> io::Result<(ArchiveSeals, bool)> {
+    use IntegrityErrorKind::{BeginningMissing, BeginningNotSigned};
+    let (report, seals) = check_trail(storage, options, since)?;
+    // The beginning was not read.
+    let is_gap = |it: &IntegrityError| !matches!(it.kind, BeginningMissing | BeginningNotSigned);
+    let segments = storage.catalog()?.segments;
+    let was_off = segments.iter().any(|it| it.precedes_trail_off);
+    Ok((seals, was_off || report.problems.iter().any(is_gap)))
+}
+
+/// Adds `records` to those of a segment. A seal replaces the one before it, so that they need little memory.
+fn add_archive_records(known: &mut Vec<ArchiveRecord>, records: Vec<ArchiveRecord>) {
+    for record in records {
+        known.pop_if(|last| record.replaces(last));
+        known.push(record);
+    }
+}
+
+/// Checks the segments of the trail that end at the time `since` or later.
+fn check_trail(
+    storage: &dyn TrailStorage,
+    options: &VerifyOptions,
+    since: u64,
+) -> io::Result<(VerifyReport, ArchiveSeals)> {
+    let is_earlier = |it: &&TrailSegment| it.summary.is_some_and(|it| it.stamp < since);
     let attempt = || {
         let hashes = options.checkpoints.iter();
         let hashes = hashes.filter_map(|it| it.hash.parse().ok());
@@ -191,11 +271,12 @@ pub fn verify(storage: &dyn TrailStorage, options: &VerifyOptions) -> io::Result
             expired: HashMap::new(),
             first_segments: HashMap::new(),
             begins_unsigned: None,
+            seals: ArchiveSeals::default(),
         };
         for chain in storage.catalog()?.chains() {
             let mut last = None;
             verifier.begins_unsigned = None;
-            for segment in chain {
+            for segment in chain.into_iter().skip_while(is_earlier) {
                 verifier.check_segment(segment, &mut last)?;
             }
         }
@@ -237,7 +318,7 @@ impl Verifier<'_> {
         }
         let mut summary = segment::empty_summary(number, header.or(*last).unwrap_or_default());
         // The position of the last block, and the hash before it.
-        let (mut end, mut retention) = (None, Vec::new());
+        let (mut end, mut retention, mut seals) = (None, Vec::new(), Vec::new());
         loop {
             let (at, chain) = match blocks.next()? {
                 NextBlock::Block { at, chain } => (at, chain),
@@ -266,6 +347,12 @@ impl Verifier<'_> {
                 Ok(block) => {
                     summary.add(at, blocks.at, chain, &block);
                     retention.extend(self.count(&block));
+                    if let BlockContent::Seals(bytes) = block.content {
+                        match ArchiveRecord::read_all(bytes) {
+                            Ok(records) => add_archive_records(&mut seals, records),
+                            Err(_) => self.block_problem(number, at, IntegrityErrorKind::Changed),
+                        }
+                    }
                 }
                 Err(_) => self.block_problem(number, at, IntegrityErrorKind::Changed),
             }
@@ -287,6 +374,12 @@ impl Verifier<'_> {
             if is_signed != Some(true) {
                 // Its records of the retention may be forged.
                 return Ok(());
+            }
+        }
+        // A signature covers only the blocks that are linked to it.
+        if is_intact {
+            for record in seals {
+                self.seals.add(record);
             }
         }
         let hashed = |record: RetentionRecord| Some((record.hash.parse().ok()?, record));
@@ -337,7 +430,7 @@ impl Verifier<'_> {
                 let (from, to) = report.span.unwrap_or((summary.earliest, summary.latest));
                 report.span = Some((from.min(summary.earliest), to.max(summary.latest)));
             }
-            BlockContent::Messages(_) => {}
+            BlockContent::Messages(_) | BlockContent::Seals(_) => {}
             BlockContent::Close { lost, .. } => report.lost = report.lost.saturating_add(*lost),
             BlockContent::Event { bytes, .. } => match ChainEvent::from_bytes(bytes)? {
                 ChainEvent::Action(action) => report.actions += u64::from(action.part == 0),
@@ -354,7 +447,7 @@ impl Verifier<'_> {
         None
     }
 
-    fn finish(mut self) -> VerifyReport {
+    fn finish(mut self) -> (VerifyReport, ArchiveSeals) {
         let has_key = !self.options.keys.is_empty();
         let is_trusted = |record: &RetentionRecord| !(has_key && record.unsigned);
         let trusted = self.expired.values().filter(|record| is_trusted(record));
@@ -376,7 +469,10 @@ impl Verifier<'_> {
         self.check_checkpoints();
         let contains = self.options.contains;
         self.report.has_expected_chain = contains.is_some_and(|hash| self.has_block(hash));
-        self.report
+        self.report.covers_archive = !self.seals.segments.is_empty();
+        self.seals.forgotten_until = self.deleted_until().map_or(0, Timestamp::as_millis);
+        self.seals.prove_erasures();
+        (self.report, self.seals)
     }
 
     fn check_checkpoints(&mut self) {

@@ -9,6 +9,7 @@ use std::{fs, io};
 use bridge_core::{Clock, ClockJumps, Timestamp};
 use tracing::{error, warn};
 
+use crate::archive::seal::{ArchiveRecord, Seal, Sealer};
 use crate::audit::AuditOptions;
 use crate::block::messages::MessageColumns;
 use crate::block::records::{PathDictionary, RecordColumns};
@@ -53,6 +54,8 @@ pub struct TrailWriter {
     storage: Arc<dyn TrailStorage>,
     limits: TrailRetention,
     audit: AuditOptions,
+    /// `Some` if the chain is that of the archive. The trail records its blocks and its deletions.
+    sealer: Option<Sealer>,
     /// The newest durable block of this process, without the name of the bridge and the signature.
     pub(crate) head: Option<Checkpoint>,
     /// The files of offline commands that could not be taken. They are tried again at the next start.
@@ -119,6 +122,7 @@ enum PendingBlock {
         columns: Box<MessageColumns>,
         lost: u64,
     },
+    Seals(Vec<ArchiveRecord>),
     Event(Vec<u8>),
     Minute(RecordedTime, MessageCounts),
     Close {
@@ -161,7 +165,9 @@ impl CurrentSegment {
             }
             PendingBlock::Event(_) => self.last_other_event = summary.last_event,
             PendingBlock::Minute(..) => self.last_minute = summary.last_event,
-            PendingBlock::Records { .. } | PendingBlock::Messages { .. } => {}
+            PendingBlock::Records { .. }
+            | PendingBlock::Messages { .. }
+            | PendingBlock::Seals(_) => {}
         }
         self.summary = *summary;
         self.attempt = None;
@@ -182,6 +188,7 @@ impl CurrentSegment {
                 encoder.records(columns, *lost, &mut self.paths)
             }
             PendingBlock::Messages { columns, lost } => encoder.messages(columns, *lost),
+            PendingBlock::Seals(records) => encoder.seals(records),
             PendingBlock::Event(bytes) => encoder.event(summary.last_event, bytes),
             &PendingBlock::Minute(at, counts) => {
                 let previous = self.last_minute;
@@ -220,7 +227,7 @@ impl TrailWriter {
         audit: AuditOptions,
         now: Timestamp,
     ) -> io::Result<Self> {
-        Self::open_after(ClockJumps::default(), storage, limits, audit, now)
+        Self::open_after(ClockJumps::default(), storage, limits, (audit, None), now)
     }
 
     /// Like [`Self::open`], with the time of `clock` and the jumps that it has made.
@@ -231,20 +238,32 @@ impl TrailWriter {
         clock: &dyn Clock,
     ) -> io::Result<Self> {
         let jumps = clock.history().jumps();
-        Self::open_after(jumps, storage, limits, audit, clock.wall())
+        Self::open_after(jumps, storage, limits, (audit, None), clock.wall())
+    }
+
+    /// Like [`Self::open_now`], for the chain of an archive.
+    pub(crate) fn open_archive(
+        storage: Arc<dyn TrailStorage>,
+        limits: TrailRetention,
+        sealer: Sealer,
+        clock: &dyn Clock,
+    ) -> io::Result<Self> {
+        let (jumps, audit) = (clock.history().jumps(), AuditOptions::default());
+        Self::open_after(jumps, storage, limits, (audit, Some(sealer)), clock.wall())
     }
 
     fn open_after(
         jumps: ClockJumps,
         storage: Arc<dyn TrailStorage>,
         limits: TrailRetention,
-        audit: AuditOptions,
+        (audit, sealer): (AuditOptions, Option<Sealer>),
         now: Timestamp,
     ) -> io::Result<Self> {
         let mut writer = Self {
             storage,
             limits,
             audit,
+            sealer,
             head: None,
             failed_spools: BTreeSet::new(),
             current: None,
@@ -381,6 +400,21 @@ impl TrailWriter {
         self.write_pending(now)
     }
 
+    /// Writes records about the archive as one block, in the same way as [`TrailWriter::write`].
+    pub(crate) fn write_seals(
+        &mut self,
+        records: Vec<ArchiveRecord>,
+        now: Timestamp,
+    ) -> io::Result<()> {
+        self.pending.push_back(PendingBlock::Seals(records));
+        self.write_pending(now)
+    }
+
+    /// Whether somebody relies on each seal at once: an auditor with the key, or another replica.
+    pub(crate) fn seals_at_once(&self) -> bool {
+        self.audit.signing_key.is_some() || self.storage.is_shared()
+    }
+
     /// Writes the counts of a minute as one block, in the same way as [`TrailWriter::write`].
     pub(crate) fn write_minute(
         &mut self,
@@ -444,6 +478,10 @@ impl TrailWriter {
                 appended => appended?,
             }
             let summary = current.summary;
+            if let Some(sealer) = &self.sealer {
+                let (end, chain) = (summary.length, summary.chain);
+                sealer.seal(current.number, Seal { end, chain });
+            }
             self.head = Some(Checkpoint {
                 bridge: String::new(),
                 chain: self.storage.chain().to_owned(),
@@ -500,7 +538,7 @@ impl TrailWriter {
         self.current = Some(CurrentSegment {
             number,
             header,
-            segment_count: if self.audit.is_archive {
+            segment_count: if self.sealer.is_some() {
                 ARCHIVE_SEGMENT_COUNT
             } else {
                 TARGET_SEGMENT_COUNT
@@ -714,6 +752,11 @@ impl TrailWriter {
             self.pending.push_back(PendingBlock::Event(event));
             self.append_unless_full(now)?;
         }
+        if let Some(sealer) = self.sealer.as_ref().filter(|_| !segment.is_missing) {
+            // On a full disk, the trail needs this space first. It reports its failure, and writes the record later.
+            let segment = segment.number;
+            let _ = sealer.record(&[ArchiveRecord::Expiry { segment }]);
+        }
         self.unsummarised.retain(|old| old.number != segment.number);
         self.storage.delete(segment.number, Some(end))?;
         // If the disk was full, the record is still waiting.
@@ -743,7 +786,7 @@ impl TrailWriter {
         segment: &TrailSegment,
         now: Timestamp,
     ) -> io::Result<Option<RetentionRecord>> {
-        if self.audit.is_archive {
+        if self.sealer.is_some() {
             return Ok(None);
         }
         let mut blocks = BlockReader::open(&*self.storage, segment)?;

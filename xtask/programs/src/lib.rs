@@ -24,8 +24,9 @@ pub const KUBERNETES_PACKAGES: [&str; 4] = [
 /// The package of conda-forge with `docker compose`. Debian has only its first version.
 pub const COMPOSE_PACKAGES: [&str; 1] = ["docker-compose=5.5"];
 
-/// The Python packages with the usual clients of S3, Kafka, NATS and RabbitMQ.
-pub const CLIENT_PACKAGES: [&str; 6] = [
+/// The Python packages with the usual clients of IoT Hub, S3, Kafka, NATS and RabbitMQ.
+pub const CLIENT_PACKAGES: [&str; 7] = [
+    "azure-iot-device==2.14.0",
     "boto3==1.45.10",
     "confluent-kafka==2.16.2",
     "duckdb==2.0.1",
@@ -38,10 +39,11 @@ pub const CLIENT_PACKAGES: [&str; 6] = [
 /// Presto contains the broker (2.3.1) and `ZooKeeper`.
 pub const APACHE_KAFKA_PACKAGES: [&str; 2] = ["presto-server=0.284", "openjdk=11"];
 
-/// The packages of npm: a broker, a Sparkplug node, and what makes a client of the admin API in TypeScript.
-pub const NPM_PACKAGES: [&str; 5] = [
+/// The packages of npm: a broker, a Sparkplug node, an OAuth 2 server, and what makes a client of the admin API in TypeScript.
+pub const NPM_PACKAGES: [&str; 6] = [
     "aedes@1.2.0",
     "sparkplug-client@3.2.4",
+    "oidc-provider@9.16.1",
     "openapi-fetch@0.17.0",
     "openapi-typescript@7.13.0",
     "typescript@5.9.3",

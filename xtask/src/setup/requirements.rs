@@ -169,9 +169,9 @@ pub const GATE: &[Requirement] = &[
     },
     Requirement {
         name: "Python clients",
-        why: "the usual clients of Kafka, RabbitMQ, NATS and S3, and DuckDB",
+        why: "the usual clients of Kafka, RabbitMQ, NATS, S3 and IoT Hub, and DuckDB",
         origin: Origin::Pip(clients_folder, &CLIENT_PACKAGES),
-        only_for: Some("test(/amqp|apache_kafka|jetstream|s3|objects::/)"),
+        only_for: Some("test(/amqp|apache_kafka|jetstream|s3|objects::|sdk_of_azure/)"),
     },
     Requirement {
         name: "SeaweedFS",
@@ -280,15 +280,15 @@ pub const LONG: &[Requirement] = &[
     },
     Requirement {
         name: "npm",
-        why: "it installs aedes, sparkplug-client and openapi-typescript",
+        why: "it installs aedes, sparkplug-client, oidc-provider and openapi-typescript",
         origin: Origin::System("npm", || has("npm")),
-        only_for: Some("test(/aedes|sparkplug_client|client_in_typescript/)"),
+        only_for: Some("test(/aedes|sparkplug_client|oidc_provider|client_in_typescript/)"),
     },
     Requirement {
         name: "aedes",
-        why: "another broker, sparkplug-client as a Sparkplug node, and a generator of clients in TypeScript",
+        why: "another broker, sparkplug-client as a Sparkplug node, an OAuth 2 server, and a generator of clients in TypeScript",
         origin: Origin::Npm,
-        only_for: Some("test(/aedes|sparkplug_client|client_in_typescript/)"),
+        only_for: Some("test(/aedes|sparkplug_client|oidc_provider|client_in_typescript/)"),
     },
     Requirement {
         name: "openapi-python-client",

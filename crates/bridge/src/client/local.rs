@@ -14,7 +14,7 @@ use bridge_files::StateFolder;
 use bridge_queue::{Journal, JournalSnapshot, LockHolder, OpenError, ReadOnlyStore};
 use bridge_runtime::{OfflineRuntime, QueueRecorder, Trail};
 use bridge_service::{ARCHIVE, Config, StoreConfig, TRAIL, TrackedClock};
-use bridge_trail::{Archive, TrailFolder};
+use bridge_trail::{Archive, AuditOptions, SigningKey, TrailFolder, TrailOpener};
 
 use super::admin::{AdminClient, block_on};
 use super::error::ClientError;
@@ -177,7 +177,31 @@ impl LocalServer<'_> {
                 .is_dir()
                 .then(|| Arc::new(TrailFolder::new(folder)) as _)
         });
-        Ok(storage.map_or_else(Archive::default, |it| Archive::reading(it, is_written)))
+        let archive = storage.map_or_else(Archive::default, |it| Archive::reading(it, is_written));
+        Ok(match self.trail_opener() {
+            Some(open) => archive.with_closed_trail(open),
+            None => archive,
+        })
+    }
+
+    /// Opens the trail as the bridge does, if this process has locked the folder. Anybody can write a file of offline
+    /// actions, so such a file cannot vouch for an erasure.
+    fn trail_opener(&self) -> Option<Arc<TrailOpener>> {
+        let config = self.config.filter(|_| self.snapshot.is_none())?;
+        let (limits, key) = (config.trail?, config.audit.signing_key.clone());
+        let (folder, clock) = (self.folder.join(TRAIL), self.clock.clone());
+        Some(Arc::new(move || {
+            let read = |path: &Path| {
+                let unusable = |why| io::Error::other(format!("{} {why}", path.display()));
+                SigningKey::read(path).map_err(unusable)
+            };
+            let audit = AuditOptions {
+                signing_key: key.as_deref().map(read).transpose()?,
+                ..AuditOptions::default()
+            };
+            let storage = Arc::new(TrailFolder::new(&folder));
+            Trail::open(storage, limits, audit, clock.clone())
+        }))
     }
 
     async fn serve<T>(

@@ -37,6 +37,9 @@ pub(crate) struct ResendArgs {
     /// Only run the steps, and show how many messages would be sent
     #[arg(long)]
     dry_run: bool,
+    /// Also send archived messages that the signed trail does not cover, such as those just before a crash
+    #[arg(long)]
+    unverified: bool,
     /// Do not ask for a confirmation
     #[arg(long, short)]
     yes: bool,
@@ -78,6 +81,7 @@ pub(super) fn run(args: &ResendArgs) -> anyhow::Result<ExitCode> {
         filter,
         rate: args.rate,
         dry_run: args.dry_run,
+        unverified: args.unverified,
         confirm: args.all,
         ..ResendRequest::default()
     };

@@ -1,4 +1,4 @@
-//! `mqtt-bridge trail`: checks that nobody has changed the trail, and exports it.
+//! `mqtt-bridge trail`: checks that nobody has changed the trail or the archive, and exports it.
 
 mod verify;
 
@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, ensure};
 use bridge_core::Topic;
-use bridge_service::TRAIL;
+use bridge_service::{ARCHIVE, TRAIL};
 use bridge_trail::{PayloadDigest, TrailFolder, TrailRecord, TrailStorage, visit};
 use clap::{Subcommand, ValueEnum};
 use serde::Serialize;
@@ -27,7 +27,7 @@ damaged and was left out, 2 if the command line is wrong, 3 if the trail could n
 /// The commands of `mqtt-bridge trail`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum TrailCommand {
-    /// Check that no record was changed or removed since it was written
+    /// Check that no record and no archived message was changed or removed since it was written
     #[command(after_help = VERIFY_HELP)]
     Verify(verify::VerifyArgs),
     /// Make a pair of keys for a signed trail
@@ -57,6 +57,7 @@ pub(super) fn run(command: &TrailCommand) -> anyhow::Result<ExitCode> {
         TrailCommand::Verify(args) => verify::run(
             args,
             &*storage(&args.inspect.folder, args.checkpoint.is_some())?,
+            archive(&args.inspect.folder)?,
         ),
         TrailCommand::Keygen(args) => verify::keygen(args),
         TrailCommand::Export { folder, format } => export(&*storage(folder, false)?, *format),
@@ -94,6 +95,23 @@ fn storage(args: &DataDirArgs, may_be_deleted: bool) -> anyhow::Result<Arc<dyn T
         );
     }
     Ok(Arc::new(TrailFolder::new(folder)))
+}
+
+/// The archive beside that trail, if there is one.
+fn archive(args: &DataDirArgs) -> anyhow::Result<Option<Arc<dyn TrailStorage>>> {
+    if args.data_dir.is_none() {
+        let config = args.config.load()?;
+        if config.shared_queue().is_some() && config.archive.is_none() {
+            return Ok(None);
+        }
+        if let Some(shared) = bridge_service::shared_archive(&config)? {
+            return Ok(Some(shared));
+        }
+    }
+    let folder = args.path()?.join(ARCHIVE);
+    let exists = folder.try_exists();
+    let exists = exists.with_context(|| format!("reading {}", folder.display()))?;
+    Ok(exists.then(|| Arc::new(TrailFolder::new(folder)) as _))
 }
 
 /// One record of an export. CSV has the columns in this order.

@@ -2,6 +2,7 @@
 
 mod delete;
 mod export;
+mod forgery;
 mod resend;
 mod resend_preview;
 mod selection;

@@ -8,4 +8,6 @@ mod credentials;
 mod denied_filters;
 mod high_latency;
 mod protocols;
+mod rotation;
 mod subscriptions;
+mod tokens;

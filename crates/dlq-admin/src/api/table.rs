@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use axum::Router;
-use axum::middleware::from_fn_with_state;
+use axum::middleware::{from_fn, from_fn_with_state};
 use axum::routing::MethodRouter;
 
 use super::scope::{self, Scope};
-use crate::access::authorize;
+use super::turns::take_turn;
+use crate::access::{authorize, hide_content};
 use crate::app::AppState;
 use crate::auth::AccessRole;
 
@@ -23,6 +24,8 @@ impl CallTable {
         call: MethodRouter<Arc<AppState>>,
     ) -> Self {
         let call = call.route_layer(from_fn_with_state(scope, scope::apply));
+        let call = call.route_layer(from_fn(hide_content));
+        let call = call.route_layer(from_fn_with_state(scope, take_turn));
         let call = call.route_layer(from_fn_with_state(least, authorize));
         self.0.push((path, scope, call));
         self

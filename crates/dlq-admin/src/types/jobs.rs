@@ -24,6 +24,9 @@ pub struct ResendRequest {
     pub rate: Option<u32>,
     /// Only run the steps, and count what would be sent.
     pub dry_run: bool,
+    /// Also send archived messages that the trail does not cover. If the trail is signed, or shows that the archive
+    /// was changed, the job fails without this before it sends anything. It never sends a forged block.
+    pub unverified: bool,
     /// The `started` of a dry run with the same selection. The job then leaves out each message that has
     /// arrived or has reached its state since, so it sends no more than was counted.
     #[schema(format = DateTime)]

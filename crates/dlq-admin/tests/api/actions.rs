@@ -229,3 +229,25 @@ async fn an_action_is_on_disk_before_it_begins_and_has_no_outcome_if_the_process
     let found = on_disk.actions(None).unwrap().actions;
     assert!(found.len() == 1 && found[0].ended.is_none(), "{found:?}");
 }
+
+/// Case 246.
+#[tokio::test]
+async fn forbidden_calls_are_recorded_without_their_query_and_cannot_flood_the_trail() {
+    let folder = tempfile::tempdir().unwrap();
+    let (trail, _thread) = open(folder.path(), false);
+    let (fixture, _) = with_dead_letters(trail.clone(), 1).await;
+    let search = fixture.ask_as(Viewer, "GET", "/api/v1/messages?text=secret", "");
+    assert_eq!(search.await.status, 403);
+    for _ in 1..30 {
+        let delete = fixture.ask_as(Viewer, "POST", DELETE, "{}");
+        assert_eq!(delete.await.status, 403);
+    }
+    assert!(trail.flush().await);
+    let page = fixture.get("/api/v1/actions?action=forbidden").await;
+    let items = page["items"].as_array().unwrap();
+    let count = |what: &str| items.iter().filter(|it| it["what"] == what).count();
+    assert_eq!(count("GET /api/v1/messages"), 1, "{page}");
+    assert_eq!(count("POST /api/v1/messages/delete"), 9, "{page}");
+    assert_eq!(items.len(), 10);
+    assert!(page.to_string().contains("needs the role admin"), "{page}");
+}

@@ -5,10 +5,10 @@
 
 use std::collections::HashSet;
 use std::io::{self, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use prost_reflect::prost::DecodeError;
-use prost_reflect::{DynamicMessage, MessageDescriptor, SerializeOptions};
+use prost_reflect::{DescriptorPool, DynamicMessage, MessageDescriptor, SerializeOptions};
 
 /// The largest payload. Two of its bytes can become a whole message in memory.
 const MAX_BYTES: usize = 256 << 10;
@@ -54,22 +54,15 @@ pub enum ProtobufError {
 struct LimitedBuffer(Vec<u8>);
 
 impl ProtobufType {
-    /// Compiles `file`, whose imports are in its folder, and takes the type `name` of it.
+    /// Compiles `file`, and takes the type `name` of it. Its imports begin at its folder or at one above it.
     ///
     /// # Errors
     /// See [`InvalidProto`].
     pub fn compile(file: &Path, name: Option<&str>) -> Result<Self, InvalidProto> {
-        let folder = file
-            .parent()
-            .filter(|it| *it != Path::new(""))
-            .unwrap_or(Path::new("."));
-        let mut compiler = protox::Compiler::new([folder]).map_err(InvalidProto::File)?;
-        let own = file.file_name().unwrap_or_default();
-        compiler.open_file(own).map_err(InvalidProto::File)?;
-        let pool = compiler.descriptor_pool();
+        let (own, pool) = compile_file(file).map_err(InvalidProto::File)?;
         let types: Vec<_> = pool
             .all_messages()
-            .filter(|it| own == it.parent_file().name() && !it.is_map_entry())
+            .filter(|it| own == Path::new(it.parent_file().name()) && !it.is_map_entry())
             .collect();
         let mut fitting = types
             .iter()
@@ -108,6 +101,36 @@ impl ProtobufType {
         message.serialize_with_options(&mut json, &options)?;
         Ok(json.into_inner().0)
     }
+}
+
+/// Compiles `file` as `protoc --proto_path=ROOT` does, with the nearest root that has all its imports. Returns the path
+/// of the file below that root.
+fn compile_file(file: &Path) -> Result<(PathBuf, DescriptorPool), protox::Error> {
+    let absolute = std::path::absolute(file).unwrap_or_else(|_| file.to_owned());
+    let compile = |root: &Path| {
+        let own = absolute.strip_prefix(root).unwrap_or(&absolute);
+        let mut compiler = protox::Compiler::new([root])?;
+        compiler.open_file(own)?;
+        Ok::<_, protox::Error>((own.to_owned(), compiler.descriptor_pool()))
+    };
+    let mut roots = absolute.ancestors().skip(1);
+    let mut result = compile(roots.next().unwrap_or(Path::new(".")));
+    for root in roots {
+        let Some(missing) = result.as_ref().err().filter(|it| it.is_file_not_found()) else {
+            break;
+        };
+        // Only a root that has the missing import can give a better result.
+        if has_import(root, missing) {
+            result = compile(root);
+        }
+    }
+    result
+}
+
+/// Whether `root` has the file that `missing` is about. Its text is `import 'NAME' not found`.
+fn has_import(root: &Path, missing: &protox::Error) -> bool {
+    let text = missing.to_string();
+    (text.split('\'').nth(1)).is_some_and(|name| root.join(name).is_file())
 }
 
 fn has_any(message: &MessageDescriptor) -> bool {
@@ -177,6 +200,33 @@ mod tests {
             reading.to_json(br#"{"t":1}"#),
             Err(ProtobufError::Invalid(_))
         ));
+    }
+
+    /// Case 247.
+    #[test]
+    fn imports_may_begin_at_the_root_of_the_package_as_for_protoc() {
+        let root = tempfile::tempdir().unwrap();
+        let write = |name: &str, text: &str| {
+            let path = root.path().join(name);
+            std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+            std::fs::write(&path, format!("syntax = \"proto3\"; {text}")).unwrap();
+            path
+        };
+        write(
+            "acme/units/unit.proto",
+            "package acme.units; message Unit { string name = 1; }",
+        );
+        let text = "package acme.plant.v1; import \"acme/units/unit.proto\"; message Reading { acme.units.Unit unit = 1; }";
+        let reading = ProtobufType::compile(&write("acme/plant/v1/reading.proto", text), None);
+        let json = reading.unwrap().to_json(b"\x0a\x03\x0a\x01K").unwrap();
+        assert_eq!(json, br#"{"unit":{"name":"K"}}"#);
+        let text = "import \"acme/units/unit.proto\"; import \"acme/gone.proto\";";
+        let error = ProtobufType::compile(&write("acme/plant/v1/other.proto", text), None);
+        let error = error.unwrap_err().to_string();
+        assert!(
+            error.contains("import 'acme/gone.proto' not found"),
+            "{error}"
+        );
     }
 
     #[test]

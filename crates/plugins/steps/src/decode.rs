@@ -21,7 +21,7 @@ use crate::guard;
 pub struct DecodeSettings {
     /// The format of the payload.
     pub format: DecodedFormat,
-    /// For `protobuf`: the `.proto` file; the files that it imports are in its folder.
+    /// For `protobuf`: the `.proto` file; the paths that it imports begin at its folder, or at one above it.
     pub proto_file: Option<FilePath>,
     /// For `protobuf`: the message type, if the file has several.
     pub message: Option<String>,

@@ -2,6 +2,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
 use std::time::{Duration, Instant};
 
 use async_rs::util::RuntimeParts;
@@ -37,6 +38,8 @@ pub(crate) struct AmqpConnection {
     pub(crate) settings: Arc<AmqpSettings>,
     pub(crate) connection: Arc<Connection>,
     pub(crate) read_budget: Arc<ReadBudget>,
+    /// The largest message that the server may send, in bytes.
+    pub(crate) max_message_size: Arc<AtomicUsize>,
     last_read: LastRead,
     /// Why the connection cannot be used at present.
     fault: watch::Receiver<Option<LinkFault>>,
@@ -51,22 +54,11 @@ pub(crate) struct ChannelClose {
 }
 
 impl AmqpConnection {
-    /// The server may send messages of up to `max_message_size` bytes.
-    pub(crate) async fn open(
-        settings: &Arc<AmqpSettings>,
-        max_message_size: usize,
-    ) -> Result<Self, LinkFault> {
+    pub(crate) async fn open(settings: &Arc<AmqpSettings>) -> Result<Self, LinkFault> {
         let login = &settings.login(settings.options.login.secret());
         let attempt = |credentials: Arc<Credentials>| {
-            let open_at = move |url| {
-                Self::open_at(
-                    settings.clone(),
-                    url,
-                    login,
-                    credentials.clone(),
-                    max_message_size,
-                )
-            };
+            let open_at =
+                move |url| Self::open_at(settings.clone(), url, login, credentials.clone());
             settings.connect_to_any(open_at)
         };
         login.log_in(attempt).await
@@ -77,13 +69,13 @@ impl AmqpConnection {
         url: &Url,
         login: &Login,
         credentials: Arc<Credentials>,
-        max_message_size: usize,
     ) -> Result<Self, LinkFault> {
         let (uri, accepted) = (uri(&settings, url, &credentials), login.watch_accepted());
         let stream = settings.dial_at(&url.address, login, &credentials).await?;
         let read_budget = Arc::new(ReadBudget::new());
         let last_read = Arc::new(Mutex::new(Instant::now()));
-        let frames = FrameRepair::new(max_message_size);
+        let max_message_size = Arc::new(AtomicUsize::new(settings.options.limit.max_message_size));
+        let frames = FrameRepair::new(max_message_size.clone());
         let stream = LimitedStream::new(stream, frames, read_budget.clone(), last_read.clone());
         let stream = Mutex::new(Some(stream.compat()));
         let once = async move |_, _| {
@@ -115,6 +107,7 @@ impl AmqpConnection {
             settings,
             connection,
             read_budget,
+            max_message_size,
             last_read,
             fault,
             _events: AbortOnDropHandle::new(events),

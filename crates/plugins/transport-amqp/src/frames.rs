@@ -3,6 +3,9 @@
 //! Publishers may put any bytes into a routing key or a correlation id, and RabbitMQ passes them on.
 //! `lapin` needs UTF-8 there, so one such message would end each connection.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
 use bridge_transport_kit::headers;
 use bytes::{BufMut as _, BytesMut};
 use lapin::types::parsing::parse_field_table;
@@ -24,7 +27,7 @@ const UNREADABLE_BYTES: usize = 4 << 10;
 #[derive(Debug)]
 pub(crate) struct FrameRepair {
     /// `lapin` collects a message of any size (I34).
-    max_message_size: usize,
+    max_message_size: Arc<AtomicUsize>,
     /// The beginning of a frame.
     incomplete: Vec<u8>,
     /// The missing bytes of a frame that needs no repair. They are passed on as they come.
@@ -48,7 +51,7 @@ enum Field {
 }
 
 impl FrameRepair {
-    pub(crate) const fn new(max_message_size: usize) -> Self {
+    pub(crate) const fn new(max_message_size: Arc<AtomicUsize>) -> Self {
         Self {
             max_message_size,
             incomplete: Vec::new(),
@@ -57,6 +60,7 @@ impl FrameRepair {
     }
 
     pub(crate) fn push(&mut self, mut input: &[u8], output: &mut BytesMut) -> Result<(), TooLarge> {
+        let max_message_size = self.max_message_size.load(Ordering::Relaxed);
         while !input.is_empty() {
             let missing = match self.unchanged {
                 0 => frame_length(&self.incomplete) - self.incomplete.len(),
@@ -73,11 +77,10 @@ impl FrameRepair {
             let (frame, length) = (&self.incomplete, frame_length(&self.incomplete));
             let has_texts = matches!(frame.first(), Some(&(METHOD | HEADER)));
             // An answer with the version of another protocol is no frame, and `lapin` reports it.
-            if length > MAX_FRAME_BYTES + self.max_message_size && !frame.starts_with(b"AMQP") {
+            if length > MAX_FRAME_BYTES + max_message_size && !frame.starts_with(b"AMQP") {
                 return Err(TooLarge::Frame(length));
             }
-            if let Some(size) = body_size(frame).filter(|size| *size > self.max_message_size as u64)
-            {
+            if let Some(size) = body_size(frame).filter(|size| *size > max_message_size as u64) {
                 return Err(TooLarge::Message(size));
             }
             if frame.len() == length {
@@ -200,7 +203,10 @@ mod tests {
     }
 
     fn repaired(input: &[u8], piece: usize) -> BytesMut {
-        let (mut repair, mut output) = (FrameRepair::new(1 << 20), BytesMut::new());
+        let (mut repair, mut output) = (
+            FrameRepair::new(Arc::new((1 << 20).into())),
+            BytesMut::new(),
+        );
         input
             .chunks(piece)
             .for_each(|it| repair.push(it, &mut output).unwrap());
@@ -224,7 +230,10 @@ mod tests {
         #[test]
         fn i25_no_frame_causes_a_panic(kind in 1_u8..4, start in 0_usize..3, rest: Vec<u8>) {
             let start = [&[0, 60, 0, 60][..], &[0, 20, 0, 40], &[]][start];
-            repaired(&[frame(kind, &[start, &rest].concat()), rest].concat(), 5);
+            let (mut repair, mut output) = (FrameRepair::new(Arc::new((1 << 20).into())), BytesMut::new());
+            let input = [frame(kind, &[start, &rest].concat()), rest].concat();
+            // A frame that is too large is an error.
+            let _ = input.chunks(5).try_for_each(|it| repair.push(it, &mut output));
         }
     }
 }

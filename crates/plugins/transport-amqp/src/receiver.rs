@@ -70,7 +70,7 @@ impl AmqpReceiver {
     }
 
     async fn open(&self) -> Result<AmqpConnection, LinkFault> {
-        AmqpConnection::open(&self.settings, self.settings.options.limit.max_message_size).await
+        AmqpConnection::open(&self.settings).await
     }
 
     async fn receive(&mut self, inbox: &SourceInbox) -> Result<(), LinkFault> {

@@ -7,6 +7,7 @@
 use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bridge_core::{Answer, BoxFuture, Outgoing, Refusal};
@@ -28,8 +29,6 @@ use crate::{AmqpBinding, AmqpSettings, MESSAGE_ID, properties};
 const RECENT: Duration = Duration::from_mins(1);
 /// At this number, the confirmed classes of an exchange are forgotten.
 const MAX_CLASSES: usize = 50_000;
-/// The largest message that the bridge can have.
-const LARGEST_RETURN: usize = 256 << 20;
 const NACK: &str = "basic.nack: a queue is full (`overflow: reject-publish`), or is not running";
 
 pub(crate) struct AmqpSender {
@@ -58,7 +57,7 @@ impl AmqpSender {
     pub(crate) async fn connect(settings: Arc<AmqpSettings>) -> Result<Self, LinkFault> {
         Ok(Self {
             // A message that no queue gets comes back, whatever its size.
-            amqp: AmqpConnection::open(&settings, LARGEST_RETURN).await?,
+            amqp: AmqpConnection::open(&settings).await?,
             idle: Mutex::default(),
             interrupted: tokio::sync::Mutex::default(),
             rounds: Rounds::default(),
@@ -140,6 +139,9 @@ impl AmqpSender {
         for slot in round {
             match properties::of(&slot.outgoing, frame_max) {
                 Ok(properties) => {
+                    // The server returns a message that it cannot route.
+                    let size = slot.outgoing.message.payload.len();
+                    (self.amqp.max_message_size).fetch_max(size, Ordering::Relaxed);
                     let (index, confirm) = (
                         sent.len(),
                         confirm(channel, exchange, &slot.outgoing, properties),

@@ -1,6 +1,7 @@
 //! What producer and consumer share: the settings of librdkafka, its errors and its log.
 
 use std::error::Error;
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -53,6 +54,21 @@ const MAX_RESPONSE_BYTES: &str = "16777216";
 const PLUGINS: &str = "plugin.library.paths";
 
 pub(crate) fn check(section: &Cursor<'_>, settings: &KafkaSettings) {
+    let revocations = settings
+        .tls
+        .as_ref()
+        .and_then(|tls| tls.revocations.as_ref());
+    if let Some(path) = revocations.filter(|path| path.is_file() && !has_pem_revocations(path)) {
+        let remedy = format!(
+            "`openssl crl -inform der -in {} -out new.pem` converts it",
+            path.display()
+        );
+        let field = section.at("tls").at("crl_file");
+        field.error(
+            "Kafka's library reads a revocation list only as PEM",
+            &remedy,
+        );
+    }
     if settings.urls().any(|url| url.path.expose() != "/") {
         section.key("url").error(
             "the URL of a Kafka broker has no path",
@@ -174,7 +190,12 @@ pub(crate) fn config(context: &ClientErrors, role: &[(&str, &str)]) -> ClientCon
                 .set("enable.ssl.certificate.verification", "false")
                 .set("ssl.endpoint.identification.algorithm", "none"),
         };
-        if let Some(path) = &tls.revocations {
+        // OpenSSL reads a list in the file of the authorities, but uses it only with this setting.
+        let authorities = match &tls.trust {
+            Trust::File(path) => Some(path).filter(|path| has_pem_revocations(path)),
+            _ => None,
+        };
+        if let Some(path) = tls.revocations.as_ref().or(authorities) {
             config.set("ssl.crl.location", path.to_string_lossy());
         }
         if let Some((certificates, key)) = credentials.certificate().map(KeyPair::pem) {
@@ -191,10 +212,15 @@ pub(crate) fn config(context: &ClientErrors, role: &[(&str, &str)]) -> ClientCon
         config.set(name, value);
     }
     // The default is 100 MB (I34). librdkafka chooses the limit if the user has raised a size.
-    if !(settings.options.properties.iter()).any(|(name, _)| name.ends_with("bytes")) {
+    let is_size = |name: &str| name.contains("max") && name.ends_with("bytes");
+    if !(settings.options.properties.iter()).any(|(name, _)| is_size(name)) {
         config.set("receive.message.max.bytes", MAX_RESPONSE_BYTES);
     }
     config
+}
+
+fn has_pem_revocations(path: &Path) -> bool {
+    std::fs::read_to_string(path).is_ok_and(|text| text.contains("-----BEGIN X509 CRL-----"))
 }
 
 fn has_certificate_variable() -> bool {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bridge_core::{Name, Timestamp};
 use bridge_net::credentials::{CredentialStore, RenewalFault};
-use bridge_net::keys::{CertificateExpiry, CertificateKind, EXPIRY_NOTICE};
+use bridge_net::keys::{CertificateExpiry, CertificateKind};
 use bridge_runtime::{ConditionType, Symptom};
 use bridge_transport_kit::{Roles, Session};
 
@@ -47,7 +47,7 @@ impl Certificates {
 
     pub(crate) fn symptoms(&self, config: &Config, now: Timestamp) -> Vec<Symptom> {
         let all = self.list(config).into_iter();
-        let due = all.filter(|(_, expiry)| expiry.since(now) < EXPIRY_NOTICE);
+        let due = all.filter(|((_, kind), expiry)| expiry.since(now) < kind.notice());
         let symptom = |((field, kind), expiry): ((String, _), Timestamp)| {
             let what = match kind {
                 CertificateKind::Own | CertificateKind::Pinned => "the certificate in",
@@ -162,7 +162,7 @@ fn databases(config: &Config) -> impl Iterator<Item = (String, &CredentialStore)
         .lease
         .as_ref()
         .and_then(|lease| lease.store.database());
-    let all = [("queue", queue), ("lease", lease)].into_iter();
+    let all = [("store", queue), ("lease", lease)].into_iter();
     all.filter_map(|(section, database)| Some((section.to_owned(), database?.credentials())))
 }
 

@@ -13,14 +13,15 @@ use crate::error::ServiceError;
 use crate::storage::shared::Replica;
 use crate::storage::{ARCHIVE, OpenStore, TRAIL};
 
-/// Opens the trail with its archive. The threads write until they are dropped.
+/// Opens the trail with its archive. The threads write until they are dropped, in their order.
 pub(super) async fn open(
     config: &Config,
     store: &dyn OpenStore,
     clock: &Arc<dyn Clock>,
 ) -> Result<(Trail, Vec<TrailThread>), ServiceError> {
-    let (trail, first) = open_trail(config, store, clock).await?;
-    let (archive, second) = open_archive(config, store, clock).await?;
+    // The trail ends last, because it records the last block of the archive.
+    let (trail, second) = open_trail(config, store, clock).await?;
+    let (archive, first) = open_archive(config, store, &trail, clock).await?;
     Ok((
         trail.with_archive(archive),
         first.into_iter().chain(second).collect(),
@@ -59,7 +60,6 @@ async fn open_trail(
         signing_key,
         data_dir: Some(config.data_dir.clone()),
         refuses_unrecorded: config.audit.refuses_unrecorded,
-        is_archive: false,
     };
     let folder = || Arc::new(TrailFolder::new(config.data_dir.join(TRAIL))) as _;
     let storage = store
@@ -91,6 +91,7 @@ async fn open_trail(
 async fn open_archive(
     config: &Config,
     store: &dyn OpenStore,
+    trail: &Trail,
     clock: &Arc<dyn Clock>,
 ) -> Result<(Archive, Option<TrailThread>), ServiceError> {
     let path = config.data_dir.join(ARCHIVE);
@@ -114,8 +115,9 @@ async fn open_archive(
         config.memory,
         clock.clone(),
     );
+    let trail = trail.clone();
     Ok(
-        match spawn_blocking(move || Archive::open(storage, limits, memory, clock)).await? {
+        match spawn_blocking(move || Archive::open(storage, limits, memory, &trail, clock)).await? {
             Ok((archive, thread)) => (archive, Some(thread)),
             Err(error) => (Archive::failed(&error), None),
         },

@@ -15,7 +15,7 @@ use std::path::PathBuf;
 use tokio_rustls::rustls;
 
 pub(crate) use expiry::ServerExpiry;
-pub use expiry::{CertificateExpiry, CertificateKind, EXPIRY_NOTICE};
+pub use expiry::{CertificateExpiry, CertificateKind};
 pub use files::FileContents;
 pub use listener::ServerCertificate;
 pub use pem::PemError;

@@ -98,6 +98,7 @@ mod socket;
 mod steady_sink;
 mod terminal;
 mod tls_front;
+mod token_server;
 mod wait;
 mod websocket_front;
 
@@ -148,5 +149,6 @@ pub use shifted_clock::ShiftedClock;
 pub use steady_sink::SteadySink;
 pub use terminal::open_terminal;
 pub use tls_front::{Handshake, TlsFront, TlsFrontBuilder};
+pub use token_server::{TokenServer, is_current_token, unsigned_token};
 pub use wait::{wait_for, wait_until};
 pub use websocket_front::{WebSocketFront, WebSocketFrontBuilder};

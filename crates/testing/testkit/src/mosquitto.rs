@@ -20,7 +20,9 @@ use listener::{ListenerKind, MosquittoListener};
 
 use crate::certificates::CertifiedKeyFiles;
 use crate::port::PortLease;
-use crate::program::{conda_brokers_folder, provided, require_program, word_after};
+use crate::program::{
+    compile_library, conda_brokers_folder, provided, require_program, word_after,
+};
 use crate::signal::{self, Signal};
 use crate::wait::{wait_for, wait_until};
 
@@ -39,6 +41,7 @@ pub struct MosquittoBuilder {
     acl: Option<String>,
     /// The configuration of the security plugin.
     security: Option<String>,
+    takes_tokens: bool,
     users: Vec<(String, String)>,
     max_queued_messages: Option<u32>,
     nodelay: bool,
@@ -104,6 +107,12 @@ impl MosquittoBuilder {
     pub fn only_filter(mut self, filter: &str) -> Self {
         let rule = json!({ "acltype": "subscribeLiteral", "topic": filter, "allow": true });
         self.security = Some(security(&[rule], false));
+        self
+    }
+
+    /// Adds the Authentication Method `OAUTH2-JWT`: see `tokens.c`, which is compiled with `cc`.
+    pub fn taking_tokens(mut self) -> Self {
+        self.takes_tokens = true;
         self
     }
 
@@ -229,6 +238,9 @@ impl MosquittoBuilder {
             let _ = writeln!(config, "plugin {}", plugin.display());
             let _ = writeln!(config, "plugin_opt_config_file {folder}/security.json");
         }
+        if self.takes_tokens {
+            let _ = writeln!(config, "plugin {folder}/tokens.so");
+        }
         if !self.users.is_empty() {
             let _ = writeln!(config, "password_file {folder}/passwords");
         }
@@ -272,6 +284,7 @@ impl Mosquitto {
             persistence: false,
             acl: None,
             security: None,
+            takes_tokens: false,
             users: Vec::new(),
             max_queued_messages: Some(1_000_000),
             nodelay: true,
@@ -473,6 +486,9 @@ impl Mosquitto {
         if let Some(security) = &builder.security {
             let file = path.join("security.json");
             fs::write(file, security).expect("the plugin's file is writable");
+        }
+        if builder.takes_tokens {
+            compile_library(path, "tokens", include_str!("mosquitto/tokens.c"));
         }
         if !builder.users.is_empty() {
             write_passwords(&path.join("passwords"), &builder.users);

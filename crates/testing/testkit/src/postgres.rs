@@ -228,12 +228,12 @@ impl Postgres {
         self.set("ssl_ca_file", "clients.crt").await;
     }
 
-    /// Restarts the server, which then asks nobody for a password.
+    /// Restarts the server, which then asks nobody but the user `rotating` for a password.
     ///
     /// # Panics
     /// If its file cannot be written.
     pub async fn require_no_password(&mut self) {
-        let rules = "local all all trust\nhost all all 127.0.0.1/32 trust\n";
+        let rules = "local all all trust\nhost all rotating 127.0.0.1/32 scram-sha-256\nhost all all 127.0.0.1/32 trust\n";
         fs::write(self.data().join("pg_hba.conf"), rules).expect("the file is writable");
         self.restart().await;
     }

@@ -288,6 +288,20 @@ impl BridgeProcess {
         }
     }
 
+    /// The highest memory use so far in MiB, without the pages of the program file, of which a debug build has many.
+    pub fn peak_memory_mib(&self) -> u64 {
+        let status = fs::read_to_string(format!("/proc/{}/status", self.pid().unwrap())).unwrap();
+        let kib = |name| -> u64 {
+            let line = status.lines().find_map(|line| line.strip_prefix(name));
+            line.unwrap()
+                .trim()
+                .trim_end_matches(" kB")
+                .parse()
+                .unwrap()
+        };
+        (kib("VmHWM:") - kib("RssFile:")) >> 10
+    }
+
     /// Both outputs, for an error message.
     pub fn output(&self) -> String {
         format!(

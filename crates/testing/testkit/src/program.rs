@@ -142,6 +142,15 @@ pub(crate) fn provided(program: PathBuf, requirement: &str) -> PathBuf {
     program
 }
 
+/// Makes the shared library `NAME.so` in `folder` from this C.
+pub(crate) fn compile_library(folder: &Path, name: &str, source: &str) {
+    fs::write(folder.join(format!("{name}.c")), source).expect("the folder is writable");
+    let mut compile = std::process::Command::new("cc");
+    compile.args(format!("-shared -fPIC -o {name}.so {name}.c -ldl").split(' '));
+    let output = compile.current_dir(folder).output().expect("cc is missing");
+    assert!(output.status.success(), "{output:?}");
+}
+
 /// Runs a client with this input, and returns its output. It has to succeed.
 pub(crate) async fn run_client(command: &mut Command, input: &[u8]) -> String {
     command

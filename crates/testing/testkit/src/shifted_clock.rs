@@ -5,13 +5,13 @@
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
-use std::process::Command;
 use std::time::UNIX_EPOCH;
 
 use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::BridgeProcessBuilder;
+use crate::program::compile_library;
 
 /// The wall clock of the processes that are [started with it](Self::apply_to). They have to be linked dynamically.
 #[derive(Debug)]
@@ -25,18 +25,7 @@ impl ShiftedClock {
     /// A clock that shows these seconds since 1970 now. This compiles a small library with `cc`.
     pub fn showing(seconds: i64) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        fs::write(
-            folder.path().join("clock.c"),
-            include_str!("shifted_clock.c"),
-        )
-        .unwrap();
-        let mut compile = Command::new("cc");
-        compile.args(["-shared", "-fPIC", "-o", "clock.so", "clock.c", "-ldl"]);
-        let output = compile
-            .current_dir(&folder)
-            .output()
-            .expect("cc is missing");
-        assert!(output.status.success(), "{output:?}");
+        compile_library(folder.path(), "clock", include_str!("shifted_clock.c"));
         let shift = File::options()
             .read(true)
             .write(true)

@@ -39,6 +39,7 @@ pub struct ServerMessage {
 }
 
 /// A [`SystemUnderTest`] whose protocol has a login.
+#[expect(async_fn_in_trait, reason = "a test runs on one thread")]
 pub trait SystemWithLogin: SystemUnderTest {
     /// Some words of the server about [`Self::wrong_login`].
     const LOGIN_REFUSAL: &str;
@@ -46,6 +47,43 @@ pub trait SystemWithLogin: SystemUnderTest {
     /// The fields of a session that sends to `url` with a login that the server refuses.
     fn wrong_login(url: &str) -> String {
         format!("url: '{url}', username: nobody, password: wrong-password")
+    }
+
+    /// The fields of a session whose password is in `file`.
+    fn rotating_login(&self, file: &str) -> String {
+        let session = Self::session(&self.destination().0);
+        format!("{session}, username: rotating, password_file: '{file}'")
+    }
+
+    /// Makes `password` the only one for [`Self::rotating_login`].
+    async fn set_password(&mut self, password: &str);
+}
+
+/// A [`SystemUnderTest`] in whose protocol a server can make an answer as long as it likes.
+pub trait SystemWithAnswers: SystemUnderTest {
+    /// The URL of a server at the port `PORT` of this machine.
+    const URL: &str;
+    /// Answers to the first bytes of a client, one for each way in which the protocol can make them long.
+    const ENDLESS_ANSWERS: &[EndlessAnswer];
+}
+
+/// An answer that never ends.
+#[derive(Debug, Clone, Copy)]
+pub struct EndlessAnswer {
+    /// Its first bytes, which mostly announce a huge length.
+    pub beginning: &'static [u8],
+    /// What follows again and again.
+    pub repeated: &'static [u8],
+}
+
+impl EndlessAnswer {
+    /// Letters follow the `beginning`.
+    pub const fn after(beginning: &'static [u8]) -> Self {
+        let repeated = b"a";
+        Self {
+            beginning,
+            repeated,
+        }
     }
 }
 

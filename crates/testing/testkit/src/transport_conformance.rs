@@ -4,6 +4,8 @@
 //! each test prints its duplicates.
 
 pub mod destination;
+pub mod memory;
+pub mod rotation;
 pub mod round_trip;
 pub mod source;
 
@@ -29,6 +31,7 @@ const CUTS: [usize; 12] = [0, 1, 3, 17, 60, 131, 190, 223, 301, 420, 777, 1_500]
 /// Defines all tests of the suite for a [`SystemUnderTest`](crate::systems::SystemUnderTest) and
 /// the path of a program. With `destination` as a third argument, the system is not tested as a source.
 /// A second call with `login` adds the tests for a [`SystemWithLogin`](crate::systems::SystemWithLogin).
+/// One with `memory` adds the test for a [`SystemWithAnswers`](crate::systems::SystemWithAnswers); it starts no server.
 /// One with `closing` adds the test with a message that ends the connection; the transport has to see that end.
 /// One with `round_trip` adds the test for a system from which the bridge can read what it has sent.
 ///
@@ -88,6 +91,14 @@ macro_rules! transport_conformance {
     (#[$faults:meta] $system:ty, $program:expr, login) => {
         $crate::transport_conformance!(@tests #[$faults] $system, $program, destination:
             i35_a_failed_login_holds_the_binding_and_makes_no_dead_letter
+        );
+        $crate::transport_conformance!(@tests #[$faults] $system, $program, rotation:
+            a_password_is_rotated_in_the_wrong_order_and_in_the_right_one
+        );
+    };
+    (#[$attribute:meta] $system:ty, $program:expr, memory) => {
+        $crate::transport_conformance!(@tests #[$attribute] $system, $program, memory:
+            i34_an_answer_that_never_ends_stays_within_the_memory_budget
         );
     };
     (#[$attribute:meta] $system:ty, $program:expr, round_trip) => {

@@ -1,13 +1,16 @@
 //! Erases messages from the archive. Each block that has one is replaced by a block of the same
-//! length without it, so the writer and all readers go on meanwhile (decision 78).
+//! length without it, so the writer and all readers go on meanwhile (decision 78). The trail records
+//! each replacement first, so that it does not count as a forgery.
 
 use std::io;
 use std::ops::ControlFlow;
 
+use super::seal::{ArchiveRecord, BlockDigest, Sealer};
 use super::{Archive, ArchiveQuery};
 use crate::block::BlockContent;
 use crate::block::messages::ArchivedMessage;
 use crate::chain::ChainHash;
+use crate::recorder::TrailThread;
 use crate::segment::{BlockReader, NextBlock};
 use crate::storage::{BlockReplacement, TrailSegment, TrailStorage};
 
@@ -36,6 +39,10 @@ struct Eraser<'a> {
     /// What is not reported yet, and its blocks.
     part: ErasedPart,
     blocks: Vec<BlockReplacement>,
+    records: Vec<ArchiveRecord>,
+    sealer: Sealer,
+    /// Set if this erasure has opened the trail.
+    trail: Option<TrailThread>,
 }
 
 impl Archive {
@@ -44,7 +51,7 @@ impl Archive {
     /// a process. This call blocks the thread.
     ///
     /// # Errors
-    /// The archive is off, another process writes to its folder, or its storage fails. What was
+    /// The archive is off, another process writes to its folder, or its storage or the trail fails. What was
     /// reported is erased, and no other message is harmed.
     pub fn erase(
         &self,
@@ -53,8 +60,7 @@ impl Archive {
         selects: &mut dyn FnMut(&ArchivedMessage) -> bool,
         report: &mut dyn FnMut(ErasedPart) -> ControlFlow<()>,
     ) -> io::Result<()> {
-        let storage = self.storage.as_deref();
-        let storage = storage.ok_or_else(|| io::Error::other("the archive is off"))?;
+        let storage = self.storage()?;
         if self.is_written && self.recorder.is_none() {
             return Err(io::Error::other("another process writes the archive"));
         }
@@ -69,6 +75,9 @@ impl Archive {
             report,
             part: ErasedPart::default(),
             blocks: Vec::new(),
+            records: Vec::new(),
+            sealer: self.sealer.clone(),
+            trail: None,
         };
         let segments = storage.catalog()?.segments;
         let growing = segments.last().filter(|_| self.is_written);
@@ -89,9 +98,17 @@ impl Archive {
 impl Eraser<'_> {
     fn erase_in(&mut self, segment: &TrailSegment, may_grow: bool) -> io::Result<ControlFlow<()>> {
         let mut reader = BlockReader::open(self.storage, segment)?;
+        let mut before = reader
+            .header
+            .as_ref()
+            .map(|it| it.before)
+            .unwrap_or_default();
         loop {
             match reader.next()? {
-                NextBlock::Block { chain, .. } => self.erase_in_block(&reader, chain)?,
+                NextBlock::Block { chain, .. } => {
+                    self.erase_in_block(&reader, before, chain)?;
+                    before = chain;
+                }
                 NextBlock::Unfinished { .. } if may_grow => {}
                 NextBlock::Damaged { .. } | NextBlock::Unfinished { .. } => self.part.damaged += 1,
                 NextBlock::End => return self.write(segment.number),
@@ -105,7 +122,12 @@ impl Eraser<'_> {
         }
     }
 
-    fn erase_in_block(&mut self, reader: &BlockReader<'_>, chain: ChainHash) -> io::Result<()> {
+    fn erase_in_block(
+        &mut self,
+        reader: &BlockReader<'_>,
+        before: ChainHash,
+        chain: ChainHash,
+    ) -> io::Result<()> {
         let query = self.query;
         let block = match reader.block().map(|block| block.content) {
             Ok(BlockContent::Messages(it))
@@ -133,14 +155,35 @@ impl Eraser<'_> {
         let selected: Vec<_> = selected.map(|(at, _)| at).collect();
         if !self.dry_run && !selected.is_empty() {
             let new = block.without(reader.body(), &selected);
-            (self.blocks).push(reader.replacement(chain, new.map_err(io::Error::other)?)?);
+            let new = new.map_err(io::Error::other)?;
+            let digest = |body: &[u8], overflow: &[u8]| {
+                BlockDigest::new(before, chain, block.content_hash(body, overflow))
+            };
+            let from = if reader.follows(before, chain) {
+                BlockDigest::ORIGINAL
+            } else {
+                digest(reader.body(), &overflow)
+            };
+            let to = digest(&new.0, &new.1);
+            self.records.push(ArchiveRecord::Erasure { from, to });
+            self.blocks.push(reader.replacement(chain, new)?);
         }
         self.part.erased += selected.len() as u64;
         Ok(())
     }
 
+    fn record(&mut self) -> io::Result<()> {
+        if self.trail.is_none() {
+            (self.sealer, self.trail) = self.sealer.open()?;
+        }
+        self.sealer.record(&std::mem::take(&mut self.records))
+    }
+
     fn write(&mut self, segment: u64) -> io::Result<ControlFlow<()>> {
         if !self.blocks.is_empty() {
+            self.record().map_err(|error| {
+                io::Error::other(format!("the trail cannot record the erasure: {error}"))
+            })?;
             self.storage.replace(segment, &self.blocks)?;
             self.blocks.clear();
         }

@@ -7,6 +7,7 @@ use std::io;
 use bridge_core::{ClockHistory, Timestamp};
 use tracing::warn;
 
+use super::check::{ArchiveChecker, BlockVerdict, CheckedBlock};
 use crate::block::BlockContent;
 use crate::block::messages::{ArchivedMessage, MessageBlock};
 use crate::gap::{GapCause, TrailGap};
@@ -61,6 +62,18 @@ pub struct ArchiveScan<'a> {
     readers: HashMap<u64, (BlockReader<'a>, usize)>,
     total_bytes: u64,
     remaining_bytes: u64,
+    /// Compares each segment with the trail.
+    checker: Option<ArchiveChecker<'a>>,
+    reads_unverified: bool,
+    /// What the checker has found in the segments of `readers`.
+    checked: HashMap<u64, Vec<CheckedBlock>>,
+}
+
+/// Why the messages of a block are left out.
+enum BlockFault {
+    Damaged,
+    /// With the period that it claims to cover.
+    Forged((Timestamp, Timestamp)),
 }
 
 #[derive(Debug)]
@@ -99,8 +112,11 @@ impl ArchiveQuery {
 // === impl ArchiveScan ===
 
 impl<'a> ArchiveScan<'a> {
-    pub(super) fn new(storage: &'a dyn TrailStorage, query: &'a ArchiveQuery) -> io::Result<Self> {
-        let mut unlisted = storage.catalog()?.segments;
+    pub(super) fn new(
+        storage: &'a dyn TrailStorage,
+        mut unlisted: Vec<TrailSegment>,
+        query: &'a ArchiveQuery,
+    ) -> Self {
         unlisted.retain(|segment| query.may_be_in(segment));
         let total_bytes = unlisted.iter().map(|segment| segment.length).sum();
         unlisted.retain(|segment| query.is_ahead(bounds(segment)));
@@ -109,7 +125,7 @@ impl<'a> ArchiveScan<'a> {
         } else {
             unlisted.sort_by_key(|segment| bounds(segment).1);
         }
-        Ok(Self {
+        Self {
             storage,
             query,
             total_bytes,
@@ -117,7 +133,18 @@ impl<'a> ArchiveScan<'a> {
             unlisted,
             blocks: BTreeMap::new(),
             readers: HashMap::new(),
-        })
+            checker: None,
+            reads_unverified: true,
+            checked: HashMap::new(),
+        }
+    }
+
+    pub(super) fn checked(self, checker: ArchiveChecker<'a>, reads_unverified: bool) -> Self {
+        Self {
+            checker: Some(checker),
+            reads_unverified,
+            ..self
+        }
     }
 
     /// How much of the selected period is read, from 0 to 100.
@@ -191,7 +218,9 @@ impl<'a> ArchiveScan<'a> {
                     it.summary.lost,
                 ),
                 BlockContent::Close { lost, .. } => (None, lost),
-                BlockContent::Records(_) | BlockContent::Event { .. } => (None, 0),
+                BlockContent::Records(_) | BlockContent::Seals(_) | BlockContent::Event { .. } => {
+                    (None, 0)
+                }
             };
             let gap = (lost > 0).then(|| TrailGap {
                 from: span.map_or(written, |(earliest, _)| earliest.min(written)),
@@ -212,6 +241,9 @@ impl<'a> ArchiveScan<'a> {
             .map(|(first, bytes, gap)| self.add(first, bytes, gap));
         let to_read = added.filter(|is_read| *is_read).count();
         if to_read > 0 {
+            if let Some(checker) = &self.checker {
+                (self.checked).insert(segment.number, checker.blocks(segment.number)?);
+            }
             self.readers.insert(segment.number, (reader, to_read));
         }
         Ok(())
@@ -259,8 +291,15 @@ impl<'a> ArchiveScan<'a> {
         };
         let written = Timestamp::from_millis(first.stamp);
         match (listed.bytes > 0).then(|| self.read_messages(first, &mut found)) {
-            None | Some(Ok(true)) => {}
-            Some(Ok(false)) => found.gap = Some(self.damage(first, written, Some(written))),
+            None | Some(Ok(None)) => {}
+            Some(Ok(Some(BlockFault::Damaged))) => {
+                found.gap = Some(self.damage(first, written, Some(written)));
+            }
+            Some(Ok(Some(BlockFault::Forged((from, to))))) => {
+                let cause = GapCause::Forged(self.storage.describe(first.segment));
+                let to = Some(to);
+                found.gap = Some(TrailGap { from, to, cause });
+            }
             Some(Err(error)) if error.kind() == io::ErrorKind::NotFound => {
                 found.gap = Some(TrailGap::until(written, GapCause::Retention));
             }
@@ -284,37 +323,45 @@ impl<'a> ArchiveScan<'a> {
         Ok(found)
     }
 
-    /// Adds the messages of a block to `found`. Returns whether the block is intact.
+    /// Adds the messages of a block to `found`, unless it has a fault.
     fn read_messages(
         &mut self,
         first: TrailPosition,
         found: &mut ArchiveBlock,
-    ) -> io::Result<bool> {
+    ) -> io::Result<Option<BlockFault>> {
         let Some((mut reader, unread)) = self.readers.remove(&first.segment) else {
             return Err(io::ErrorKind::NotFound.into());
         };
         let query = self.query;
         let is_there = reader.block_at(first.block)?.is_some();
+        let mut fault = BlockFault::Damaged;
         let messages = match reader.block().map(|block| block.content) {
             Ok(BlockContent::Messages(block)) if is_there => {
                 found.count = block.summary.records as u64;
                 let overflow = reader.overflow(&block)?;
-                let block = block.with_overflow(&overflow);
-                let read = |block: MessageBlock<'_>| {
+                let is_genuine =
+                    self.is_genuine(first, || block.content_hash(reader.body(), &overflow));
+                if !is_genuine {
+                    fault = BlockFault::Forged((block.summary.earliest, block.summary.latest));
+                }
+                let block = block.with_overflow(&overflow).ok().filter(|_| is_genuine);
+                let mut read = |block: MessageBlock<'_>| {
                     let erased = block.erased()?.into_iter().filter(|it| *it).count();
                     found.count -= erased as u64;
                     found.erased =
                         (erased > 0).then_some((block.summary.earliest, block.summary.latest));
                     block.messages(query.text.as_ref())
                 };
-                block.and_then(read).ok()
+                block.and_then(|block| read(block).ok())
             }
             _ => None,
         };
         if unread > 1 {
             self.readers.insert(first.segment, (reader, unread - 1));
+        } else {
+            self.checked.remove(&first.segment);
         }
-        let is_intact = messages.is_some();
+        let fault = messages.is_none().then_some(fault);
         for (record, message) in messages.into_iter().flatten() {
             let (at, arrived) = (TrailPosition { record, ..first }, message.id.created_at());
             if query.is_ahead((at, at)) && query.overlaps((arrived, arrived)) {
@@ -324,7 +371,26 @@ impl<'a> ArchiveScan<'a> {
         if !query.oldest_first {
             found.messages.reverse();
         }
-        Ok(is_intact)
+        Ok(fault)
+    }
+
+    /// Whether the check allows this block, and has seen the same content. Somebody may have changed it since.
+    fn is_genuine(&self, at: TrailPosition, content: impl FnOnce() -> blake3::Hash) -> bool {
+        let Some(blocks) = self.checked.get(&at.segment) else {
+            return true;
+        };
+        let found = blocks.binary_search_by_key(&at.block, |block| block.at);
+        found
+            .ok()
+            .and_then(|it| blocks.get(it))
+            .is_some_and(|block| {
+                let is_allowed = match block.verdict {
+                    BlockVerdict::Verified => true,
+                    BlockVerdict::Unverified => self.reads_unverified,
+                    BlockVerdict::Forged => false,
+                };
+                is_allowed && block.content == content()
+            })
     }
 }
 

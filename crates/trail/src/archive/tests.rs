@@ -1,3 +1,4 @@
+mod check;
 mod erase;
 
 use std::fs;
@@ -31,8 +32,14 @@ impl Site {
     fn in_folder(folder: TempDir, limits: TrailRetention) -> Self {
         let clock = Arc::new(ManualClock::new(Timestamp::from_millis(1_800_000_000_000)));
         let storage = Arc::new(TrailFolder::new(folder.path()));
-        let (archive, thread) =
-            Archive::open(storage, limits, MemoryBudget::new(0), clock.clone()).unwrap();
+        let (archive, thread) = Archive::open(
+            storage,
+            limits,
+            MemoryBudget::new(0),
+            &Trail::default(),
+            clock.clone(),
+        )
+        .unwrap();
         Self {
             folder,
             clock,

@@ -253,6 +253,21 @@ impl<'a> MessageBlock<'a> {
         Ok(found)
     }
 
+    /// The hash of this block if its body is `body`, and its overflow `overflow`. An overflow is replaced before its
+    /// block, so the part of the body that only refers to it is left out.
+    pub(crate) fn content_hash(&self, body: &[u8], overflow: &[u8]) -> blake3::Hash {
+        let (head, columns) = body.split_at(body.len().saturating_sub(self.room));
+        let columns = if overflow.is_empty() {
+            columns
+        } else {
+            overflow
+        };
+        blake3::Hasher::new()
+            .update(head)
+            .update(columns)
+            .finalize()
+    }
+
     /// For each message, whether it is erased.
     pub(crate) fn erased(&self) -> Result<Vec<bool>, DecodeError> {
         let (mut erased, mut end) = (vec![false; self.summary.records], 0_usize);

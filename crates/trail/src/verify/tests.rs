@@ -122,7 +122,7 @@ impl Scene {
         let options = VerifyOptions {
             keys: Vec::from_iter(has_key.then(|| self.public.clone())),
             checkpoints,
-            contains: None,
+            ..VerifyOptions::default()
         };
         verify(&self.storage(), &options).unwrap()
     }
@@ -152,6 +152,7 @@ fn words(report: &VerifyReport) -> String {
         Kind::CheckpointMissing => "checkpoint missing",
         Kind::CheckpointNotSigned => "checkpoint not signed",
         Kind::CheckpointsTooOld => "checkpoint too old",
+        Kind::ArchiveChanged | Kind::ArchiveReplaced | Kind::ArchiveShortened => "archive",
     };
     match kinds.iter().map(word).collect::<Vec<_>>().join(", ") {
         words if words.is_empty() => "passes".to_owned(),

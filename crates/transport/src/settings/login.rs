@@ -76,6 +76,13 @@ impl LoginSection {
                 "a token needs `authentication_method`",
                 "add it; if the broker takes the token as a password, use `username` and `password_file`",
             ),
+            (None, None)
+                if config.protocol != Protocol::V5
+                    && section.has("oauth2")
+                    && login.username.is_none() =>
+            {
+                secret_key.error("MQTT 3.1.1 sends a token only with a user name", "add `username`");
+            }
             (None, None) => {}
         }
         login

@@ -8,7 +8,7 @@ use bridge_core::{Sink, Source};
 use bridge_testkit::{
     Behaviour, CertificateAuthority, CutMode, Proxy, RawPacket, RawPublish, TlsFront, wait_until,
 };
-use bridge_transport::{Brokers, SessionKind};
+use bridge_transport::{Brokers, MqttLogin, Password, Secret, SecretForm, SessionKind};
 use tempfile::TempDir;
 use tokio::time::Instant;
 
@@ -74,5 +74,25 @@ async fn a_renewed_certificate_is_shown_when_its_key_has_come_and_not_before() {
         .collect();
     assert_eq!(shown, [der_of_old.clone(), der_of_old, der_of_new]);
     assert_eq!(writer.stats().connection_losses, 1, "the one that was cut");
+    within("it closes", writer.close()).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_sas_token_is_replaced_before_its_hour_is_over() {
+    let broker = accepting();
+    let mut settings = config(broker.port(), "w");
+    let key = Password::Text(Secret::new("a2V5".to_owned()));
+    let resource = "hub/devices/w".to_owned();
+    settings.login = MqttLogin {
+        form: SecretForm::SasToken { resource },
+        ..MqttLogin::with_password("hub/w", key)
+    };
+    let writer = Arc::new(writer(settings));
+    up(&writer, 0).await;
+    for (minutes, connects) in [(50, 1), (9, 2)] {
+        tokio::time::sleep(Duration::from_mins(minutes)).await;
+        assert_eq!(broker.connects().len(), connects);
+    }
+    assert_eq!(writer.stats().connection_losses, 0);
     within("it closes", writer.close()).await;
 }

@@ -1,17 +1,18 @@
-//! `mqtt-bridge trail verify` and `keygen`: checks that nobody has changed the trail.
+//! `mqtt-bridge trail verify` and `keygen`: checks that nobody has changed the trail or the archive.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
 use bridge_core::quantity::show_duration;
 use bridge_trail::{
-    ChainHash, Checkpoint, SigningKey, TrailStorage, VerifyOptions, VerifyReport, VerifyingKey,
-    offline_action_files, verify,
+    ArchiveReport, ChainHash, Checkpoint, SigningKey, TrailStorage, VerifyOptions, VerifyReport,
+    VerifyingKey, offline_action_files, verify,
 };
 use clap::Args;
 use serde_json::{Value, json};
@@ -78,8 +79,12 @@ pub(super) fn keygen(args: &KeygenArgs) -> anyhow::Result<ExitCode> {
     ))
 }
 
-/// Checks the trail.
-pub(super) fn run(args: &VerifyArgs, trail: &dyn TrailStorage) -> anyhow::Result<ExitCode> {
+/// Checks the trail, and compares the archive with it.
+pub(super) fn run(
+    args: &VerifyArgs,
+    trail: &dyn TrailStorage,
+    archive: Option<Arc<dyn TrailStorage>>,
+) -> anyhow::Result<ExitCode> {
     let key = |path: &PathBuf| {
         VerifyingKey::read(path).map_err(|why| UsageError(format!("{} {why}", path.display())))
     };
@@ -88,6 +93,7 @@ pub(super) fn run(args: &VerifyArgs, trail: &dyn TrailStorage) -> anyhow::Result
         keys: args.public_key.iter().map(key).collect::<Result<_, _>>()?,
         checkpoints: checkpoints.transpose()?.unwrap_or_default(),
         contains: args.contains,
+        archive,
     };
     let report = verify(trail, &options).with_context(|| format!("reading {trail}"))?;
     let found = args.contains.as_ref().map(|_| report.has_expected_chain);
@@ -188,12 +194,40 @@ fn render(report: &VerifyReport, found: Option<bool>) -> Text {
             "{size} of unfinished blocks are left out: a kill or a power failure leaves at most one, with about one second of records"
         ));
     }
+    match &report.archive {
+        Some(archive) => render_archive(&mut out, archive),
+        None if report.covers_archive => out.line("not checked: the trail has records about an archive, but there is no archive beside it"),
+        None => {}
+    }
     match found {
         Some(true) => out.line("the block with that digest is in the trail"),
         Some(false) => out.line("the block with that digest is not in the trail: it was changed, removed, or deleted because of its age"),
         None => {}
     }
     out
+}
+
+fn render_archive(out: &mut Text, archive: &ArchiveReport) {
+    let erased = match archive.erased {
+        0 => String::new(),
+        count => format!("; a recorded delete has erased messages from {count} of them"),
+    };
+    let blocks = format::count(archive.verified, "block");
+    out.line(format!(
+        "the archive has {blocks} that the bridge wrote{erased}"
+    ));
+    if let Some((from, to)) = archive.unverified_span {
+        out.line(format!(
+            "unverified: {} of the archive, with messages from {from} to {to}. The trail has no record of a block from \
+             version 0.2.0, from just before a crash, or from before its own beginning; a running bridge records its newest blocks within a minute",
+            format::count(archive.unverified, "block")
+        ));
+    }
+    if let Some(until) = archive.deleted_until {
+        out.line(format!(
+            "the retention has deleted the files of the archive that began up to {until}"
+        ));
+    }
 }
 
 /// Says what a check without problems has shown, and what it has not.
@@ -274,6 +308,14 @@ fn to_json(report: &VerifyReport, found: Option<bool>, unchecked: &[PathBuf]) ->
         "chains": chains.collect::<Vec<_>>(),
         "signed_since": report.signed_since.map(|at| at.to_string()),
         "unchecked_offline_files": unchecked.len(),
+        "archive": report.archive.as_ref().map(|archive| json!({
+            "verified_blocks": archive.verified,
+            "erased_blocks": archive.erased,
+            "unverified_blocks": archive.unverified,
+            "unverified_from": archive.unverified_span.map(|(from, _)| from.to_string()),
+            "unverified_to": archive.unverified_span.map(|(_, to)| to.to_string()),
+            "deleted_until": archive.deleted_until.map(|at| at.to_string()),
+        })),
         "problems": problems,
     })
 }

@@ -3,10 +3,10 @@
 use std::fs;
 use std::process::Command;
 
-use bridge_testkit::{CertificateAuthority, CertifiedKeyFiles, Mosquitto};
+use bridge_testkit::{CertificateAuthority, CertifiedKeyFiles, Mosquitto, PortLease, wait_for};
 use tempfile::TempDir;
 
-use crate::fixture::BRIDGE;
+use crate::fixture::{BRIDGE, BridgeBuilder, TIMEOUT};
 
 const P256: &str = "ec -pkeyopt ec_paramgen_curve:P-256";
 const P521: &str = "ec -pkeyopt ec_paramgen_curve:P-521";
@@ -54,6 +54,29 @@ impl Folder {
         assert_eq!(text.contains("Version: 1"), extension.is_empty(), "{text}");
     }
 
+    /// Writes `ca.crl`, the list of the authority `ca` with these certificates. It is of version 1, as `openssl ca`
+    /// makes it by default, and valid for three days.
+    fn revoke(&self, names: &[&str]) {
+        self.write("index", "");
+        self.write(
+            "ca.conf",
+            "[ca]\ndefault_ca = it\n[it]\ndatabase = index\ndefault_md = sha256\n",
+        );
+        let ca = "ca -config ca.conf -cert ca.pem -keyfile ca.key";
+        for name in names {
+            self.openssl(&format!("{ca} -revoke {name}.pem"));
+        }
+        self.openssl(&format!("{ca} -gencrl -crldays 3 -out ca.crl"));
+    }
+
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.0.path().join(name)).unwrap()
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        fs::write(self.0.path().join(name), text).unwrap();
+    }
+
     fn files(&self, name: &str) -> CertifiedKeyFiles {
         let path = |extension| self.0.path().join(name).with_extension(extension);
         CertifiedKeyFiles {
@@ -64,7 +87,7 @@ impl Folder {
 
     /// Runs `check --connect` with the section `tls`. `refusal` is a part of the expected error, and
     /// empty if the bridge has to connect.
-    fn assert_connects(&self, port: u16, tls: &str, refusal: &str) {
+    fn assert_connects(&self, port: u16, tls: &str, refusal: &str) -> String {
         let text = format!(
             "bridge: {{ id: a }}\ndata_dir: data\nsessions:\n  \
              a: {{ url: 'mqtts://localhost:{port}', client_id: a, tls: {{ {tls} }} }}\n\
@@ -80,6 +103,7 @@ impl Folder {
         assert_eq!(output.status.success(), refusal.is_empty(), "{tls}: {said}");
         assert!(said.contains(refusal), "{tls}: {said}");
         assert!(!said.contains("check the ACL"), "{tls}: {said}");
+        said
     }
 
     /// Starts a broker with the certificate `server`, and tries each section `tls` with it.
@@ -211,4 +235,192 @@ async fn a_client_certificate_of_version_1_is_used() {
             folder.assert_connects(broker.mutual_tls_port(), &tls, refusal);
         }
     }
+}
+
+const LOCALHOST: &str = "subjectAltName=DNS:localhost";
+
+#[tokio::test]
+async fn a_revoked_server_is_refused_wherever_its_list_is_and_a_foreign_list_proves_nothing() {
+    let (folder, other) = (Folder::new(), Folder::new());
+    folder.issue("server", P256, "localhost", "ca", LOCALHOST);
+    folder.issue("good", P256, "localhost", "ca", "");
+    folder.revoke(&["server"]);
+    folder.openssl("crl -in ca.crl -outform der -out der.crl");
+    folder.write(
+        "both.pem",
+        &(folder.read("ca.pem") + &folder.read("ca.crl")),
+    );
+    // This authority has the same name.
+    other.revoke(&[]);
+    folder.write("forged.crl", &other.read("ca.crl"));
+    let lists = [
+        "ca_file: ca.pem, crl_file: ca.crl",
+        "ca_file: ca.pem, crl_file: der.crl",
+        "ca_file: both.pem",
+    ];
+    folder
+        .try_server("server", &lists.map(|tls| (tls, "revoked")))
+        .await;
+    folder.try_server("good", &lists.map(|tls| (tls, ""))).await;
+    let cases = [
+        (CA, ""),
+        ("ca_file: ca.pem, crl_file: forged.crl", "crl_file"),
+        (
+            "ca_file: ca.pem, crl_file: ca.pem",
+            "contains no revocation list",
+        ),
+    ];
+    folder.try_server("server", &cases).await;
+}
+
+#[tokio::test]
+async fn a_file_is_read_as_openssl_reads_it_or_the_error_has_a_command_that_converts_it() {
+    let folder = Folder::new();
+    folder.issue("server", P256, "localhost", "ca", LOCALHOST);
+    folder.issue("client", P256, "bridge", "ca", "");
+    let authority = folder.files("ca").certificate;
+    let broker = Mosquitto::builder().mutual_tls(&folder.files("server"), authority);
+    let broker = broker.start().await;
+    let edited = folder.read("ca.pem").replace('\n', "\r\n  ");
+    folder.write("edited.pem", &format!("\u{feff}{edited}"));
+    let joined = folder.read("client.pem").trim().to_owned() + &folder.read("client.key");
+    folder.write("joined.pem", &joined);
+    for command in [
+        "ec -in client.key -out sec1.key",
+        "x509 -in ca.pem -outform der -out ca.der",
+        "x509 -in ca.pem -trustout -addtrust serverAuth -out trusted.pem",
+        "crl2pkcs7 -nocrl -certfile ca.pem -out ca.p7b",
+        "crl2pkcs7 -nocrl -certfile ca.pem -outform der -out der.p7b",
+        "pkey -in client.key -outform der -out key.der",
+        "pkcs12 -export -in client.pem -inkey client.key -passout pass: -out client.p12",
+    ] {
+        folder.openssl(command);
+    }
+    let connects = |[ca, own, key]: [&str; 3], refusal| {
+        let tls = format!("ca_file: {ca}, certificate_file: {own}, key_file: {key}");
+        folder.assert_connects(broker.mutual_tls_port(), &tls, refusal)
+    };
+    connects(["edited.pem", "joined.pem", "joined.pem"], "");
+    connects(["ca.pem", "client.pem", "sec1.key"], "");
+    for (place, file, converted) in [
+        (0, "ca.der", "new.pem"),
+        (0, "trusted.pem", "new.pem"),
+        (0, "ca.p7b", "new.pem"),
+        (0, "der.p7b", "new.pem"),
+        (1, "client.p12", "new.pem"),
+        (2, "key.der", "new.key"),
+    ] {
+        let mut files = ["ca.pem", "client.pem", "client.key"];
+        files[place] = file;
+        let said = connects(files, "converts it");
+        let command = said
+            .split('`')
+            .find(|it| it.starts_with("openssl "))
+            .unwrap();
+        let command = command.replace("-nodes", "-nodes -passin pass:");
+        let mut shell = Command::new("sh");
+        shell
+            .args(["-c", &command])
+            .env("PATH", bridge_testkit::search_path());
+        assert!(
+            shell.current_dir(&folder.0).status().unwrap().success(),
+            "{command}"
+        );
+        files[place] = converted;
+        connects(files, "");
+    }
+    let whole = folder.read("ca.pem");
+    folder.write("cut.pem", &format!("{whole}{}", &whole[..100]));
+    connects(["cut.pem", "client.pem", "client.key"], "cut off");
+}
+
+/// Cases 243 and 244.
+#[cfg(feature = "http")]
+#[tokio::test]
+async fn every_certificate_has_its_metric_and_condition_and_a_revoked_curl_is_refused() {
+    let folder = Folder::new();
+    folder.create("ca", RSA, "authority", "-days 3");
+    let issued = format!("-days 3 -config /dev/null -CA ca.pem -CAkey ca.key -addext {LOCALHOST}");
+    for name in ["server", "own", "revoked"] {
+        folder.create(name, P256, name, &issued);
+    }
+    folder.revoke(&["revoked"]);
+    folder.write(
+        "both.pem",
+        &(folder.read("ca.pem") + &folder.read("ca.crl")),
+    );
+    let broker = Mosquitto::builder().tls(&folder.files("server"));
+    let (broker, ports) = (broker.start().await, [(); 2].map(|()| PortLease::take()));
+    let ([admin, web], at) = (
+        ports.each_ref().map(PortLease::port),
+        folder.0.path().display(),
+    );
+    let own = format!("certificate_file: {at}/own.pem, key_file: {at}/own.key");
+    let builder = BridgeBuilder::from_yaml(&format!(
+        "admin: {{ listen: '127.0.0.1:{admin}', token: a-token-of-16-characters, tls: {{ {own} }} }}
+sessions:
+  web: {{ url: 'https://127.0.0.1:{web}', tls: {{ ca_file: {at}/both.pem, {own} }} }}
+  cloud: {{ url: 'mqtts://localhost:{0}', client_id: a, tls: {{ ca_file: {at}/ca.pem, crl_file: {at}/ca.crl, {own} }} }}
+  pinned: {{ url: 'mqtts://localhost:{0}', client_id: b, tls: {{ pinned_certificate_file: {at}/server.pem }} }}
+routes:
+  all:
+    from: {{ session: web, topics: ['#'] }}
+    bindings: {{ out: {{ session: cloud }}, other: {{ session: pinned }} }}
+",
+        broker.tls_port()
+    ));
+    let bridge = builder.start().await;
+    for (field, kind) in [
+        ("admin.tls.certificate_file", "own"),
+        ("sessions.web.tls.certificate_file", "own"),
+        ("sessions.web.tls.ca_file", "authority"),
+        ("sessions.web.tls.ca_file", "revocation_list"),
+        ("sessions.cloud.tls.certificate_file", "own"),
+        ("sessions.cloud.tls.ca_file", "authority"),
+        ("sessions.cloud.tls.crl_file", "revocation_list"),
+        ("sessions.cloud", "server"),
+        ("sessions.pinned.tls.pinned_certificate_file", "pinned"),
+    ] {
+        let name = "bridge_tls_certificate_expiry_timestamp_seconds";
+        let labels = [("field", field), ("kind", kind)];
+        let expiry = wait_for(field, TIMEOUT, async || bridge.metric(name, &labels).await).await;
+        let left = expiry - std::time::UNIX_EPOCH.elapsed().unwrap().as_secs();
+        assert_eq!(left.div_ceil(86_400), 3, "{field}");
+        if kind == "revocation_list" {
+            // Such a list is due only in its last hour.
+            continue;
+        }
+        wait_for(&format!("{field} has a condition"), TIMEOUT, async || {
+            let status = bridge
+                .command_with_file("status --json")
+                .output()
+                .await
+                .unwrap();
+            let status = String::from_utf8(status.stdout).unwrap();
+            status
+                .contains(&format!("{field} expires soon"))
+                .then_some(())
+        })
+        .await;
+    }
+    let post = async |client: &str| {
+        let mut curl = tokio::process::Command::new(bridge_testkit::require_program("curl"));
+        let login = format!("--cacert ca.pem --cert {client}.pem --key {client}.key");
+        let arguments = format!(
+            "-s -o /dev/null -w %{{http_code}} -d 1 --noproxy * {login} https://localhost:{web}/t"
+        );
+        let output = curl
+            .args(arguments.split(' '))
+            .current_dir(&folder.0)
+            .output();
+        String::from_utf8(output.await.unwrap().stdout).unwrap()
+    };
+    assert_eq!([post("own").await, post("revoked").await], ["202", "000"]);
+    fs::remove_file(folder.0.path().join("both.pem")).unwrap();
+    wait_for(
+        "without its authority, the source refuses everybody",
+        TIMEOUT,
+        async || (post("own").await == "000").then_some(()),
+    )
+    .await;
 }

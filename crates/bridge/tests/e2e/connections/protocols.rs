@@ -73,8 +73,8 @@ async fn messages_cross_by_tls_with_a_client_certificate() {
     let bridge = bridge(url(&source), url(&destination), &lines).await;
     cross(&bridge, &source, &destination).await;
     let metrics = bridge.metrics().await;
-    for (session, role) in [("plant", "reader"), ("cloud", "writer")] {
-        let labels = [("session", session), ("role", role)];
+    for session in ["plant", "cloud"] {
+        let labels = [("session", session), ("kind", "own")];
         let name = "bridge_tls_certificate_expiry_timestamp_seconds";
         assert_eq!(metrics.whole(name, &labels), Some(2_366_841_600));
     }
@@ -340,9 +340,9 @@ async fn a_certificate_is_renewed_one_file_after_the_other_and_nothing_is_lost()
     bridge.until_logged("session_keys_renewed", 1).await;
     wait_for("the new certificate is in use", TIMEOUT, async || {
         let name = "bridge_tls_certificate_expiry_timestamp_seconds";
-        let labels = [("session", "cloud"), ("role", "writer")];
-        let expiry = bridge.metric(name, &labels).await;
-        (expiry == Some(2_366_841_600)).then_some(())
+        let expiry = bridge.metric(name, &[("kind", "own")]).await;
+        let replaced = bridge.metric(name, &[("kind", "replaced")]).await;
+        (expiry == Some(2_366_841_600) && replaced.is_none()).then_some(())
     })
     .await;
     feeder.finish().await;

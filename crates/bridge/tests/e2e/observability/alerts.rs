@@ -505,7 +505,7 @@ async fn certificate_ends(views: &Views) {
         .show(
             &bridge,
             Type::CertificateExpiring,
-            "the certificate of session cloud expires soon",
+            "the certificate in sessions.cloud.tls.certificate_file expires soon",
         )
         .await;
     fires(prometheus, port, "BridgeCertificateEnds", async || {
@@ -513,6 +513,22 @@ async fn certificate_ends(views: &Views) {
     })
     .await;
     views.end(&bridge, Type::CertificateExpiring).await;
+
+    put(&CertificateAuthority::new().client("stranger"));
+    let refused = "session cloud cannot log in with its new client certificate";
+    views
+        .show(&bridge, Type::CredentialsNotRenewed, refused)
+        .await;
+    fires(
+        prometheus,
+        port,
+        "BridgeCredentialsNotRenewed",
+        async || {
+            put(&authority.client_until("bridge", 2045, 1, 1));
+        },
+    )
+    .await;
+    views.end(&bridge, Type::CredentialsNotRenewed).await;
 
     // No MQTT connection reports the certificate of an HTTP session.
     put(&ends);
@@ -527,7 +543,7 @@ async fn certificate_ends(views: &Views) {
         .show(
             &bridge,
             Type::CertificateExpiring,
-            "the certificate of session cloud expires soon",
+            "the certificate in sessions.cloud.tls.certificate_file expires soon",
         )
         .await;
 }

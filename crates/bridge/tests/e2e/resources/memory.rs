@@ -732,3 +732,36 @@ async fn i34_check_says_how_many_messages_the_memory_lets_wait() {
         );
     }
 }
+
+/// Case 245.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i34_many_calls_of_the_api_at_once_stay_within_the_budget() {
+    let options = Options {
+        has_admin: true,
+        ..Options::default()
+    };
+    let measured = Measured::start(options).await;
+    measured.queue(2, |n| numbered("t/0/a", n, MIB)).await;
+    let (admin, mut calls) = (measured.env.admin().0, tokio::task::JoinSet::new());
+    let listed = measured.env.admin().get("/messages").await;
+    let path = format!(
+        "/messages/{}",
+        listed["items"][0]["entry"].as_str().unwrap()
+    );
+    let upload = Arc::new(format!("{{\"ids\": [\"{}\"]}}", "x".repeat(MIB - 100)));
+    for number in 0..120 {
+        let (path, upload) = (path.clone(), upload.clone());
+        calls.spawn(async move {
+            let (method, path, body, status) = match number % 2 {
+                0 => ("GET", &*path, "", 200),
+                _ => ("POST", "/dead-letters/redrive", &**upload, 422),
+            };
+            let client = crate::fixture::AdminClient(admin);
+            let answer = client.try_ask_within(timeout(), method, path, body).await;
+            assert_eq!(answer.unwrap().status, status);
+        });
+    }
+    calls.join_all().await;
+    let peak = measured.env.peak_memory_mib();
+    assert!(peak < 64, "{peak} MiB");
+}

@@ -7,7 +7,10 @@ use std::time::{Duration, Instant};
 
 use bridge_core::{BindingKey, MessageId, OriginalRef, RedriveOrigin, StoredMessage, Timestamp};
 use bridge_runtime::{ReplayPolicy, ResendTrial, RouteSpec, StepFailure, StepResult};
-use bridge_trail::{ArchiveQuery, ArchivedMessage, GapCause, ReceiveKind, TrailGap, TrailPosition};
+use bridge_trail::{
+    ArchiveQuery, ArchiveReport, ArchiveScan, ArchiveSnapshot, ArchivedMessage, GapCause,
+    ReceiveKind, TrailGap, TrailPosition,
+};
 use tokio::sync::mpsc;
 
 use super::values::LatestValues;
@@ -15,7 +18,7 @@ use crate::find::selects_original;
 use crate::{ControlError, ControlShared, MessageFilter};
 
 /// The names under which a job counts what it could not resend.
-pub(super) const FAILURES: [&str; 9] = [
+pub(super) const FAILURES: [&str; 10] = [
     GAPS,
     INCOMPLETE,
     EXPIRED,
@@ -24,6 +27,7 @@ pub(super) const FAILURES: [&str; 9] = [
     NOT_FOUND,
     NOT_ARCHIVED,
     DAMAGED,
+    FORGED,
     DELETED,
 ];
 /// Periods in which selected messages may be missing. Nobody knows how many.
@@ -35,6 +39,7 @@ pub(super) const NOT_FOUND: &str = "not_found";
 const NOT_ARCHIVED: &str = "not_archived";
 const INCOMPLETE: &str = "incomplete_windows";
 const DAMAGED: &str = "damaged_blocks";
+const FORGED: &str = "forged_blocks";
 const DELETED: &str = "deleted_blocks";
 
 const WITHHELD: &str =
@@ -79,6 +84,10 @@ pub(super) struct OriginalReader {
     pub(super) queue: BindingKey,
     pub(super) filter: MessageFilter,
     pub(super) query: ArchiveQuery,
+    /// The blocks to read. The trail has its records of them.
+    pub(super) written: ArchiveSnapshot,
+    /// See [`Resend::unverified`](super::Resend::unverified).
+    pub(super) unverified: bool,
     /// When the job was started. It reads no later message.
     pub(super) started: Timestamp,
     /// The only originals that are wanted. Each is removed when it is found.
@@ -118,6 +127,7 @@ impl ResendBatch {
     fn add_gap(&mut self, gap: &TrailGap, may_hide_messages: bool) {
         self.failed.extend(match gap.cause {
             GapCause::Damaged(_) => Some((DAMAGED, 1)),
+            GapCause::Forged(_) => Some((FORGED, 1)),
             GapCause::Deleted(_) => Some((DELETED, 1)),
             GapCause::Lost(count) => Some((NOT_ARCHIVED, count)),
             _ => may_hide_messages.then_some((GAPS, 1)),
@@ -155,7 +165,8 @@ impl OriginalReader {
         // The steps get a state of their own, so that they thin out the messages as they did live.
         let mut trial: Option<(RouteSpec, ResendTrial)> = None;
         let mut values = LatestValues::new(self.shared.runtime.retained_limit() / 2);
-        let (mut scan, mut began) = (archive.scan(&query).map_err(unreadable)?, Instant::now());
+        let mut scan = self.scan(&shared, &query, &mut batch)?;
+        let mut began = Instant::now();
         let mut send_if_due = |batch: &mut ResendBatch, percent| {
             batch.percent = percent;
             let is_full = batch.messages >= BATCH_MESSAGES || batch.bytes >= BATCH_BYTES;
@@ -260,6 +271,34 @@ impl OriginalReader {
         batches
             .blocking_send(batch)
             .map_err(|_| ControlError::Stopping)
+    }
+
+    /// Compares the archive with the trail before anything is sent.
+    fn scan<'a>(
+        &self,
+        shared: &'a ControlShared,
+        query: &'a ArchiveQuery,
+        batch: &mut ResendBatch,
+    ) -> Result<ArchiveScan<'a>, ControlError> {
+        let trail = &shared.runtime.trail;
+        let is_allowed = |report: &ArchiveReport| {
+            self.unverified || (!trail.is_signed() && report.problems.is_empty())
+        };
+        let scan = (trail.archive()).checked_scan((self.written.clone(), query), trail, is_allowed);
+        let (scan, report) = scan.map_err(|error| ControlError::Archive(error.to_string()))?;
+        match report.unverified_span {
+            Some((from, to)) if !is_allowed(&report) => {
+                return Err(ControlError::Unverified { from, to });
+            }
+            Some((from, to)) if self.unverified => batch.notes.push(format!(
+                "the archived messages from {from} to {to} are unverified, and are read as requested"
+            )),
+            _ => {}
+        }
+        let problem = report.problems.first();
+        let note = |problem| format!("the archive differs from the trail: {problem}");
+        batch.notes.extend(problem.map(note));
+        Ok(scan)
     }
 
     fn may_hide_messages(&self, gap: &TrailGap) -> bool {

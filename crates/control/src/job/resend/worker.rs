@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bridge_core::{BindingKey, MessageIds, StoredMessage};
 use bridge_runtime::operator::{self, InjectError, RunningBinding};
-use bridge_trail::{ArchiveQuery, TrailPosition};
+use bridge_trail::{ArchiveQuery, ArchiveSnapshot, TrailPosition};
 use futures_util::FutureExt as _;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::task::spawn_blocking;
@@ -118,6 +118,7 @@ impl ResendWorker {
                 "the messages of the last seconds may be missing, because the archive is slow";
             report.add_incomplete(why.to_owned());
         }
+        let written = Self::sealed_archive(&shared).await?;
         if after.is_none() {
             self.resend_batch(report, keeper).await?;
         }
@@ -148,6 +149,8 @@ impl ResendWorker {
             queue: self.queue.clone(),
             filter: resend.filter,
             query,
+            written,
+            unverified: resend.unverified,
             started,
             wanted,
         };
@@ -167,6 +170,20 @@ impl ResendWorker {
             clock.note_repair(&binding, since, until);
         }
         Ok(())
+    }
+
+    /// Notes which blocks the archive has, and waits until the trail has its records of them. Without one, a block is
+    /// unverified.
+    async fn sealed_archive(shared: &ControlShared) -> Result<ArchiveSnapshot, ControlError> {
+        let archive = shared.runtime.trail.archive().clone();
+        let written = spawn_blocking(move || archive.snapshot()).await;
+        let written = written.map_err(|failure| ControlError::Failed(failure.to_string()))?;
+        let written = written.map_err(|error| ControlError::Archive(error.to_string()))?;
+        if !shared.runtime.trail.is_off() {
+            shared.flush_archive().await;
+            shared.flush_trail().await;
+        }
+        Ok(written)
     }
 
     async fn resend_batch(

@@ -13,7 +13,7 @@ use bridge_postgres::PostgresSettings;
 use bridge_queue_postgres::PostgresTrail;
 use bridge_testkit::Postgres;
 use bridge_trail::{
-    Archive, ArchiveQuery, ArchivedMessage, ReceiveKind, TrailRetention, TrailThread,
+    Archive, ArchiveQuery, ArchivedMessage, ReceiveKind, Trail, TrailRetention, TrailThread,
 };
 use futures_executor::block_on;
 use tokio::runtime::Runtime;
@@ -28,7 +28,14 @@ fn replica(server: &Postgres, name: &str) -> (Archive, TrailThread) {
     };
     let storage = Arc::new(storage.written_by(name, name, None));
     let clock = Arc::new(SystemClock::new());
-    Archive::open(storage, limits, MemoryBudget::default(), clock).unwrap()
+    Archive::open(
+        storage,
+        limits,
+        MemoryBudget::default(),
+        &Trail::default(),
+        clock,
+    )
+    .unwrap()
 }
 
 /// Writes one block. A few messages are not compressed.

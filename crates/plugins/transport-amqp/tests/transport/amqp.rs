@@ -11,6 +11,7 @@ use bridge_testkit::{
     CertificateAuthority, Mosquitto, PortLease, RawProperty, RawPublish, executable, wait_for,
 };
 
+bridge_testkit::transport_conformance!(RabbitmqServer, executable(), memory);
 bridge_testkit::transport_conformance!(
     #[ignore = "long suite: its server or its client is slow to start"]
     RabbitmqServer,

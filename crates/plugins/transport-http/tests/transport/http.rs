@@ -11,6 +11,7 @@ use bridge_testkit::{
     http, wait_until,
 };
 
+bridge_testkit::transport_conformance!(Nginx, executable(), memory);
 bridge_testkit::transport_conformance!(Nginx, executable());
 bridge_testkit::transport_conformance!(Nginx, executable(), login);
 bridge_testkit::transport_conformance!(Nginx, executable(), closing);
@@ -397,9 +398,9 @@ async fn i35_requests_and_tokens_go_through_the_proxy_and_its_refusal_is_no_verd
     }
     proxy.require("Basic another");
     let session = format!(
-        "url: 'https://app.example', tls: {{ ca_file: {} }}, \
-         oauth2: {{ token_url: 'https://login.example', client_id: me, client_secret: pw }}, \
-         proxy: {{ url: 'http://127.0.0.1:{}', username: u, password: p }}",
+        "url: 'https://app.example', tls: {{ ca_file: {0} }}, \
+         oauth2: {{ token_url: 'https://login.example', client_id: me, client_secret: pw, tls: {{ ca_file: {0} }} }}, \
+         proxy: {{ url: 'http://127.0.0.1:{1}', username: u, password: p }}",
         authority.certificate().display(),
         proxy.port()
     );

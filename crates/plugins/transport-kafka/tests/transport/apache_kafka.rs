@@ -4,9 +4,9 @@
 use std::ops::Range;
 
 use bridge_system_tests::transports::{command, has_condition, receiving, slow_network};
-use bridge_testkit::systems::{ApacheKafka, KafkaServer, SystemUnderTest as _};
+use bridge_testkit::systems::{ApacheKafka, HttpApp, KafkaServer, SystemUnderTest as _};
 use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
-use bridge_testkit::{RawClient, RawPublish, executable, wait_for};
+use bridge_testkit::{RawClient, RawPublish, executable, unsigned_token, wait_for};
 
 bridge_testkit::transport_conformance!(
     #[ignore = "long suite: Apache Kafka is a large download, and slow to start"]
@@ -203,4 +203,36 @@ async fn a_large_message_crosses_a_slow_network_to_kafka_and_back() {
     // The source asks for its topics after ten seconds, while the record is still on its way.
     proxy.bandwidth(slow_network::NARROW.map(|bits| bits / 4));
     slow_network::receives(&url, "answer_timeout: 4s, connect_timeout: 3s").await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: Apache Kafka is a large download, and slow to start"]
+async fn both_directions_log_in_with_oauthbearer_and_outlive_their_first_tokens() {
+    const LIFETIME: i64 = 10;
+    let (kafka, issuer) = (KafkaServer::start().await, HttpApp::start().await);
+    issuer.answer(|_, _| {
+        let token = unsigned_token("rotating", LIFETIME);
+        format!("200 OK\n\n{{\"access_token\":\"{token}\",\"expires_in\":{LIFETIME}}}")
+    });
+    let session = format!(
+        "url: '{}', oauth2: {{ token_url: 'http://127.0.0.1:{}', client_id: me, client_secret: pw }}",
+        kafka.cluster.login_url(),
+        issuer.port()
+    );
+    let there =
+        ConformanceSetup::sending(executable(), &session, "topic: numbers, max_attempts: 1").await;
+    let back = receiving(&session, "[numbers]", "outbox").await;
+    back.subscribed().await;
+    let (mut subscriber, mut number) = (back.subscriber().await, 0);
+    // Each of the two bridges gets a token every five seconds.
+    while issuer.accepted().len() < 16 {
+        there
+            .publish([RawPublish::new("numbers", number.to_string())])
+            .await;
+        receive(&mut subscriber, number..number + 1).await;
+        number += 1;
+    }
+    for site in [&there, &back] {
+        assert!(!site.bridge.output().contains("eyJ"), "a token is shown");
+    }
 }

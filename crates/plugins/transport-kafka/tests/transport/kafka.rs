@@ -160,3 +160,5 @@ async fn levels_become_a_kafka_topic_and_a_publisher_cannot_choose_the_key() {
     assert_eq!(record.key().unwrap(), b"a/b");
     assert_eq!(record.timestamp().to_millis(), Some(1_700_000_000_000));
 }
+
+bridge_testkit::transport_conformance!(bridge_testkit::systems::KafkaServer, executable(), memory);

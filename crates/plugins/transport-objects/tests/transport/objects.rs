@@ -15,6 +15,7 @@ use bridge_testkit::{
 mod s3 {
     use super::{SeaweedFs, executable};
 
+    bridge_testkit::transport_conformance!(SeaweedFs, executable(), memory);
     bridge_testkit::transport_conformance!(
         #[ignore = "long suite: its server or its client is slow to start"]
         SeaweedFs,

@@ -5,6 +5,7 @@ use bridge_testkit::systems::{PostgresTable, SystemUnderTest as _};
 use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
 use bridge_testkit::{CutMode, PgBouncer, Postgres, RawProperty, RawPublish, executable, wait_for};
 
+bridge_testkit::transport_conformance!(PostgresTable, executable(), memory);
 bridge_testkit::transport_conformance!(PostgresTable, executable(), destination);
 bridge_testkit::transport_conformance!(PostgresTable, executable(), login);
 bridge_testkit::transport_conformance!(PostgresTable, executable(), closing);

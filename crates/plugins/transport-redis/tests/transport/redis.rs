@@ -8,6 +8,7 @@ use bridge_testkit::{
     wait_until,
 };
 
+bridge_testkit::transport_conformance!(RedisServer, executable(), memory);
 bridge_testkit::transport_conformance!(RedisServer, executable());
 bridge_testkit::transport_conformance!(RedisServer, executable(), login);
 bridge_testkit::transport_conformance!(RedisServer, executable(), closing);
@@ -410,4 +411,22 @@ async fn a_large_message_crosses_a_slow_network_to_redis_and_back() {
     let (url, proxy) = redis.destination();
     slow_network::sends(&url, proxy, RedisServer::BINDING).await;
     slow_network::receives(&url, slow_network::TIMEOUTS).await;
+}
+
+/// Case 245. The small entries make the bridge ask for many at a time.
+#[tokio::test]
+async fn i34_large_entries_behind_small_ones_stay_within_the_memory_budget() {
+    let redis = RedisServer::start().await;
+    let script = "for n = 1, 390 do redis.call('XADD', 'numbers', '*', 'payload', string.rep('x', n <= 90 and 10 or 1000000)) end";
+    let session = format!("url: '{}'", redis.destination().0);
+    let mut site = receiving(&session, "[numbers]", "outbox").await;
+    site.subscribed().await;
+    site.bridge.kill().await;
+    redis.call(&format!("EVAL \"{script}\" 0")).await;
+    (site.installation).edit(|text| format!("limits: {{ memory: 64 MiB }}\n{text}"));
+    site.bridge.relaunch();
+    site.subscribed().await;
+    site.until(|ledger| ledger.delivered == 390).await;
+    let peak = site.bridge.peak_memory_mib();
+    assert!(peak < 64 + 32, "{peak} MiB");
 }

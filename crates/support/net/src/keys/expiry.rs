@@ -14,7 +14,9 @@ use super::FileContents;
 use super::revocation::CertificateFields;
 
 /// From this long before it expires, a certificate needs attention.
-pub const EXPIRY_NOTICE: Duration = Duration::from_hours(14 * 24);
+const EXPIRY_NOTICE: Duration = Duration::from_hours(14 * 24);
+/// The same for a revocation list. Many authorities publish one each day or each week.
+const LIST_NOTICE: Duration = Duration::from_hours(1);
 /// How often a server is asked again for a certificate that needs attention.
 const HANDSHAKE_INTERVAL: Duration = Duration::from_hours(24);
 /// How many issuers of a certificate are followed.
@@ -61,6 +63,14 @@ impl CertificateKind {
             "pinned_certificate_file" => Some(Self::Pinned),
             "crl_file" => Some(Self::RevocationList),
             _ => None,
+        }
+    }
+
+    /// From this long before its end, it needs attention.
+    pub const fn notice(self) -> Duration {
+        match self {
+            Self::RevocationList => LIST_NOTICE,
+            _ => EXPIRY_NOTICE,
         }
     }
 

@@ -7,7 +7,10 @@ use parking_lot::Mutex;
 use rustix::process::Signal;
 use serde_json::json;
 
-use super::{PythonClient, ServerMessage, SystemUnderTest, SystemWithLogin, TIMEOUT};
+use super::{
+    EndlessAnswer, PythonClient, ServerMessage, SystemUnderTest, SystemWithAnswers,
+    SystemWithLogin, TIMEOUT,
+};
 use crate::program::run_client;
 use crate::rabbitmq::{RabbitmqNode, conda_programs, definitions};
 use crate::{PortLease, Proxy, RawPublish, wait_for};
@@ -31,6 +34,11 @@ impl RabbitmqServer {
         let (port, mut definitions) = (PortLease::take(), definitions("denied"));
         definitions["permissions"][0]["write"] = json!("^(?!amq\\.fanout$)");
         definitions["permissions"][0]["read"] = json!("^(?!secret$)");
+        for (list, field) in [("users", "name"), ("permissions", "user")] {
+            let mut copy = definitions[list][0].clone();
+            copy[field] = json!("rotating");
+            definitions[list].as_array_mut().unwrap().push(copy);
+        }
         let config = format!(
             "listeners.tcp.default = 127.0.0.1:{}\n{config}\n",
             port.port()
@@ -85,6 +93,16 @@ impl RabbitmqServer {
 
 impl SystemWithLogin for RabbitmqServer {
     const LOGIN_REFUSAL: &str = "ACCESS_REFUSED";
+
+    async fn set_password(&mut self, password: &str) {
+        self.control(&format!("change_password rotating {password}"))
+            .await;
+    }
+}
+
+impl SystemWithAnswers for RabbitmqServer {
+    const URL: &str = "amqp://127.0.0.1:PORT";
+    const ENDLESS_ANSWERS: &[EndlessAnswer] = &[EndlessAnswer::after(b"\x01\0\0\x7f\xff\xff\xf0")];
 }
 
 impl SystemUnderTest for RabbitmqServer {

@@ -22,6 +22,10 @@ const CLASS_PATH: [&str; 3] = [
     "lib/jackson-annotations-2.10.0.jar",
 ];
 
+/// The setting with the passwords, without its last `;`.
+const PASSWORDS: &str = "listener.name.sasl_plaintext.plain.sasl.jaas.config=\
+    org.apache.kafka.common.security.plain.PlainLoginModule required user_bridge=\"its-password\"";
+
 /// A running cluster. Anonymous clients may do everything. The user `bridge` has only the rights that the
 /// action `allow` of the [client](Self::client) gives it.
 #[derive(Debug)]
@@ -87,8 +91,27 @@ impl ApacheKafka {
 
     /// The fields of a session with the user `bridge`.
     pub fn session_with_login(&self) -> String {
-        let port = self.brokers[0].with_login.port();
-        format!("url: 'kafka://127.0.0.1:{port}', username: bridge, password: its-password")
+        format!(
+            "url: '{}', username: bridge, password: its-password",
+            self.login_url()
+        )
+    }
+
+    /// The listener with SASL. It takes passwords, and tokens without a signature. The user `rotating` may do
+    /// everything. A connection ends with its token, unless it brings a new one (KIP-368).
+    pub fn login_url(&self) -> String {
+        format!("kafka://127.0.0.1:{}", self.brokers[0].with_login.port())
+    }
+
+    /// Restarts the first broker with this password for the user `rotating`.
+    pub async fn set_password(&mut self, password: &str) {
+        let file = self.folder.path().join("0.properties");
+        // Of two lines for one setting, the later one counts.
+        let settings = fs::read_to_string(&file).unwrap();
+        let line = format!("{PASSWORDS} user_rotating=\"{password}\";");
+        fs::write(file, format!("{settings}\n{line}")).unwrap();
+        self.kill(0).await;
+        self.restart(0).await;
     }
 
     /// Runs an action of `kafka.py`, whose first lines list them, and returns its output.
@@ -195,10 +218,12 @@ impl KafkaBroker {
              listeners={}
              advertised.listeners={}
              listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,PROXIED:PLAINTEXT
-             sasl.enabled.mechanisms=PLAIN
-             listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_bridge=\"its-password\";
+             sasl.enabled.mechanisms=PLAIN,OAUTHBEARER
+             {PASSWORDS};
+             listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=\"broker\";
+             listener.name.sasl_plaintext.oauthbearer.connections.max.reauth.ms=60000
              authorizer.class.name=kafka.security.auth.SimpleAclAuthorizer
-             super.users=User:ANONYMOUS
+             super.users=User:ANONYMOUS;User:rotating
              auto.create.topics.enable=false
              min.insync.replicas={}
              offsets.topic.replication.factor={count}

@@ -1,4 +1,4 @@
-//! The usual Python clients of RabbitMQ, NATS and S3, and DuckDB.
+//! The usual Python clients of RabbitMQ, NATS, S3 and IoT Hub, and DuckDB.
 
 use std::process::Stdio;
 
@@ -17,6 +17,12 @@ pub struct PythonClient {
 }
 
 impl PythonClient {
+    /// See `azure.py`.
+    pub const AZURE: Self = Self {
+        script: include_str!("azure.py"),
+        port: 0,
+    };
+
     /// Runs an action, whose arguments follow after spaces, and returns its output.
     pub async fn run(self, action: &str, input: &str) -> String {
         run_client(&mut self.command(action), input.as_bytes()).await

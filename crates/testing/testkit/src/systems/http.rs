@@ -11,7 +11,7 @@ use tokio::net::TcpStream;
 use tokio::process::Command;
 use tokio::task::JoinSet;
 
-use super::{ServerMessage, SystemUnderTest, SystemWithLogin};
+use super::{EndlessAnswer, ServerMessage, SystemUnderTest, SystemWithAnswers, SystemWithLogin};
 use crate::acceptor::Acceptor;
 use crate::program::{Server, installed};
 use crate::{PortLease, Proxy, RawPublish, RequestHead, SeededRng, http, port};
@@ -159,6 +159,32 @@ impl Nginx {
 
 impl SystemWithLogin for Nginx {
     const LOGIN_REFUSAL: &str = "401";
+
+    fn rotating_login(&self, file: &str) -> String {
+        format!("url: '{}', token_file: '{file}'", self.destination().0)
+    }
+
+    async fn set_password(&mut self, password: &str) {
+        let expected = format!("Bearer {password}");
+        self.app.answer(move |head, _| {
+            let is_known = head.header("authorization") == Some(&expected);
+            if is_known {
+                "200 OK"
+            } else {
+                "401 Unauthorized"
+            }
+            .to_owned()
+        });
+    }
+}
+
+impl SystemWithAnswers for Nginx {
+    const URL: &str = "http://127.0.0.1:PORT";
+    const ENDLESS_ANSWERS: &[EndlessAnswer] = &[
+        EndlessAnswer::after(b"HTTP/1.1 200 OK\r\nname: "),
+        EndlessAnswer::after(b"HTTP/1.1 200 OK\r\n\r\n"),
+        EndlessAnswer::after(b"HTTP/1.1 400 No\r\ncontent-length: 2000000000\r\n\r\n"),
+    ];
 }
 
 impl SystemUnderTest for Nginx {

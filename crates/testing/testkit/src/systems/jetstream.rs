@@ -3,12 +3,13 @@
 use std::ops::Range;
 use std::path::Path;
 
+use rustix::process::Signal;
 use tempfile::TempDir;
 use tokio::process::Command;
 
-use super::{PythonClient, ServerMessage, SystemUnderTest, SystemWithLogin};
+use super::{PythonClient, ServerMessage, SystemUnderTest, SystemWithLogin, TIMEOUT};
 use crate::program::{Server, installed};
-use crate::{PortLease, Proxy, RawPublish};
+use crate::{PortLease, Proxy, RawPublish, wait_until};
 
 const SCRIPT: &str = include_str!("jetstream.py");
 
@@ -31,6 +32,8 @@ impl JetStream {
             port.port()
         );
         std::fs::write(folder.path().join("nats.conf"), text).unwrap();
+        let user = "user: rotating, password: unknown\n";
+        std::fs::write(folder.path().join("rotating.conf"), user).unwrap();
         let mut command = installed("nats-server");
         command.args(["-c", "nats.conf"]).current_dir(&folder);
         Self {
@@ -72,6 +75,16 @@ impl JetStream {
 
 impl SystemWithLogin for JetStream {
     const LOGIN_REFUSAL: &str = "authorization violation";
+
+    async fn set_password(&mut self, password: &str) {
+        const RELOADED: &str = "Reloaded server configuration";
+        let file = self.folder.path().join("rotating.conf");
+        std::fs::write(file, format!("user: rotating, password: {password}\n")).unwrap();
+        let before = self.server.log().matches(RELOADED).count();
+        self.server.signal(Signal::HUP);
+        let has_reloaded = || self.server.log().matches(RELOADED).count() > before;
+        wait_until("NATS reloads its configuration", TIMEOUT, has_reloaded).await;
+    }
 }
 
 impl SystemUnderTest for JetStream {
@@ -91,7 +104,7 @@ impl SystemUnderTest for JetStream {
         let permissions =
             r#"{ publish: { deny: ["denied.>", "$JS.API.CONSUMER.INFO.secret.*"] } }"#;
         let server = Self::start_with(&format!(
-            "authorization {{ users: [{{ user: anyone, password: anyone, permissions: {permissions} }}] }}\n\
+            "authorization {{ users: [{{ user: anyone, password: anyone, permissions: {permissions} }}, {{\ninclude rotating.conf\n}}] }}\n\
              no_auth_user: anyone\n"
         ))
         .await;

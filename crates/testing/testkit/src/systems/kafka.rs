@@ -2,7 +2,9 @@
 
 use std::ops::Range;
 
-use super::{ApacheKafka, ServerMessage, SystemUnderTest, SystemWithLogin};
+use super::{
+    ApacheKafka, EndlessAnswer, ServerMessage, SystemUnderTest, SystemWithAnswers, SystemWithLogin,
+};
 use crate::{Proxy, RawPublish};
 
 /// The limit of the topic `numbers` for a batch. It is below that of librdkafka, so the broker has to refuse.
@@ -18,6 +20,20 @@ pub struct KafkaServer {
 
 impl SystemWithLogin for KafkaServer {
     const LOGIN_REFUSAL: &str = "SASL";
+
+    fn rotating_login(&self, file: &str) -> String {
+        let url = self.cluster.login_url();
+        format!("url: '{url}', username: rotating, password_file: '{file}'")
+    }
+
+    async fn set_password(&mut self, password: &str) {
+        self.cluster.set_password(password).await;
+    }
+}
+
+impl SystemWithAnswers for KafkaServer {
+    const URL: &str = "kafka://127.0.0.1:PORT";
+    const ENDLESS_ANSWERS: &[EndlessAnswer] = &[EndlessAnswer::after(b"\x05\xf5\xe0\0\0\0\0\x01")];
 }
 
 impl SystemUnderTest for KafkaServer {

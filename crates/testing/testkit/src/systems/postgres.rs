@@ -2,17 +2,17 @@
 
 use std::ops::Range;
 
-use super::{ServerMessage, SystemUnderTest, SystemWithLogin};
+use super::{EndlessAnswer, ServerMessage, SystemUnderTest, SystemWithAnswers, SystemWithLogin};
 use crate::{Postgres, Proxy, RawPublish};
 
-const CREATE: &str = "SET ROLE bridge; \
+const CREATE: &str = "CREATE ROLE rotating LOGIN IN ROLE bridge; SET ROLE bridge; \
     CREATE TABLE numbers (n bigserial, id uuid UNIQUE, payload integer, unit text, origin text, key text); \
     CREATE TABLE disk_full (); \
     CREATE FUNCTION check_disk() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN \
         IF EXISTS (SELECT FROM disk_full) THEN RAISE disk_full; END IF; RETURN NULL; END $$; \
     CREATE TRIGGER check_disk BEFORE INSERT ON numbers EXECUTE FUNCTION check_disk()";
 
-/// A running PostgreSQL with the table `numbers`. It asks for no password.
+/// A running PostgreSQL with the table `numbers`. Only the user `rotating` needs a password.
 #[derive(Debug)]
 pub struct PostgresTable {
     /// The server.
@@ -23,9 +23,31 @@ pub struct PostgresTable {
 impl SystemWithLogin for PostgresTable {
     const LOGIN_REFUSAL: &str = "does not exist";
 
+    fn rotating_login(&self, file: &str) -> String {
+        let url = self.destination().0.replace("bridge@", "rotating@");
+        format!("url: '{url}', password_file: '{file}'")
+    }
+
+    async fn set_password(&mut self, password: &str) {
+        self.server
+            .sql(&format!("ALTER ROLE rotating PASSWORD '{password}'"))
+            .await;
+    }
+
     fn wrong_login(url: &str) -> String {
         format!("url: '{}'", url.replace("bridge@", "nobody@"))
     }
+}
+
+impl SystemWithAnswers for PostgresTable {
+    const URL: &str = "postgres://bridge@127.0.0.1:PORT/bridge?sslmode=disable";
+    const ENDLESS_ANSWERS: &[EndlessAnswer] = &[
+        EndlessAnswer::after(b"R\x7f\xff\xff\xf0"),
+        EndlessAnswer {
+            beginning: b"R\0\0\0\x08\0\0\0\0",
+            repeated: b"N\0\0\0\x10SNOTICE\0Ma\0\0",
+        },
+    ];
 }
 
 impl SystemUnderTest for PostgresTable {

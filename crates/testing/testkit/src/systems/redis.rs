@@ -8,7 +8,9 @@ use serde_json::Value;
 use tempfile::TempDir;
 use tokio::process::Command;
 
-use super::{ServerMessage, SystemUnderTest, SystemWithLogin, TIMEOUT};
+use super::{
+    EndlessAnswer, ServerMessage, SystemUnderTest, SystemWithAnswers, SystemWithLogin, TIMEOUT,
+};
 use crate::program::{Server, installed, run_client};
 use crate::{PortLease, Proxy, RawPublish, wait_for};
 
@@ -133,6 +135,23 @@ impl RedisSentinel {
 
 impl SystemWithLogin for RedisServer {
     const LOGIN_REFUSAL: &str = "WRONGPASS";
+
+    async fn set_password(&mut self, password: &str) {
+        let change = format!("ACL SETUSER rotating on resetpass >{password} ~* +@all");
+        assert_eq!(self.call(&change).await, "OK");
+    }
+}
+
+impl SystemWithAnswers for RedisServer {
+    const URL: &str = "redis://127.0.0.1:PORT";
+    const ENDLESS_ANSWERS: &[EndlessAnswer] = &[
+        EndlessAnswer::after(b"+"),
+        EndlessAnswer::after(b"$2000000000\r\n"),
+        EndlessAnswer {
+            beginning: b"*2000000000\r\n",
+            repeated: b":1\r\n",
+        },
+    ];
 }
 
 impl SystemUnderTest for RedisServer {

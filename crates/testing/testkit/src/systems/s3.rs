@@ -9,7 +9,10 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::process::Command;
 
-use super::{PythonClient, ServerMessage, SystemUnderTest, SystemWithLogin};
+use super::{
+    EndlessAnswer, Nginx, PythonClient, ServerMessage, SystemUnderTest, SystemWithAnswers,
+    SystemWithLogin,
+};
 use crate::program::{Server, provided, run_client};
 use crate::{PortLease, Proxy, RawPublish};
 
@@ -64,9 +67,27 @@ impl SeaweedFs {
 impl SystemWithLogin for SeaweedFs {
     const LOGIN_REFUSAL: &str = "SignatureDoesNotMatch";
 
+    fn rotating_login(&self, file: &str) -> String {
+        let secret = format!("secret_access_key: {}", Self::SECRET);
+        let session = Self::session(&self.destination().0);
+        session.replace(&secret, &format!("secret_access_key_file: '{file}'"))
+    }
+
+    async fn set_password(&mut self, password: &str) {
+        let identities = identities().to_string().replace(Self::SECRET, password);
+        fs::write(self.folder.path().join("s3.json"), identities).unwrap();
+        self.kill().await;
+        self.restart().await;
+    }
+
     fn wrong_login(url: &str) -> String {
         Self::session(url).replace(Self::SECRET, "wrong-secret")
     }
+}
+
+impl SystemWithAnswers for SeaweedFs {
+    const URL: &str = "http://127.0.0.1:PORT";
+    const ENDLESS_ANSWERS: &[EndlessAnswer] = Nginx::ENDLESS_ANSWERS;
 }
 
 impl SystemUnderTest for SeaweedFs {

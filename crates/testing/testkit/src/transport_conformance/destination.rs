@@ -26,7 +26,7 @@ async fn start<S: SystemUnderTest>(
     (system, site)
 }
 
-fn numbers(numbers: Range<u64>) -> impl Iterator<Item = RawPublish> {
+pub(super) fn numbers(numbers: Range<u64>) -> impl Iterator<Item = RawPublish> {
     numbers.map(|number| {
         RawPublish::new("numbers", number.to_string()).with(RawProperty::user("unit", "K"))
     })

@@ -1,0 +1,107 @@
+//! Lets calls that need much memory take turns, so that many calls at once cannot burst the budget (I34).
+
+use std::convert::Infallible;
+use std::sync::Arc;
+
+use axum::body::{Body, HttpBody as _, to_bytes};
+use axum::extract::{Request, State};
+use axum::http::{Method, header};
+use axum::middleware::Next;
+use axum::response::Response;
+use futures_util::stream;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+use super::scope::Scope;
+use crate::app::AppState;
+use crate::problem::Problem;
+
+/// The paths whose calls read messages or the trail.
+const SEARCHES: [&str; 6] = [
+    "/api/v1/messages",
+    "/api/v1/topics",
+    "/api/v1/dead-letters",
+    "/api/v1/actions",
+    "/api/v1/incidents",
+    "/api/v1/history",
+];
+const SEARCHES_AT_ONCE: usize = 2;
+/// The other reads have turns of their own, so that the status never waits for a search.
+const READS_AT_ONCE: usize = 4;
+/// The bodies of all running requests have at most this many MiB. A larger body has its turn alone.
+const UPLOAD_MIB: u32 = 4;
+/// A body up to this size costs no more than the buffers of its connection.
+const SMALL_BYTES: usize = 16 << 10;
+
+/// The turns of all clients.
+#[derive(Debug)]
+pub(crate) struct CallTurns {
+    searches: Arc<Semaphore>,
+    reads: Arc<Semaphore>,
+    upload_mib: Arc<Semaphore>,
+}
+
+impl Default for CallTurns {
+    fn default() -> Self {
+        Self {
+            searches: Arc::new(Semaphore::new(SEARCHES_AT_ONCE)),
+            reads: Arc::new(Semaphore::new(READS_AT_ONCE)),
+            upload_mib: Arc::new(Semaphore::new(UPLOAD_MIB as usize)),
+        }
+    }
+}
+
+impl CallTurns {
+    /// What `request` has to wait for, and how much of it.
+    fn needed_by(&self, request: &Request, scope: Scope) -> Option<(Arc<Semaphore>, u32)> {
+        if [Method::GET, Method::HEAD].contains(request.method()) {
+            let path = request.uri().path();
+            let is_search = SEARCHES.iter().any(|it| path.starts_with(it));
+            let turns = if is_search {
+                &self.searches
+            } else {
+                &self.reads
+            };
+            // Two replicas that ask each other must not wait for each other's turns.
+            return (scope != Scope::Forwarded).then(|| (turns.clone(), 1));
+        }
+        let bytes = request.body().size_hint().upper().unwrap_or(u64::MAX);
+        let mib = u32::try_from(bytes.div_ceil(1 << 20)).unwrap_or(u32::MAX);
+        (bytes > SMALL_BYTES as u64).then(|| (self.upload_mib.clone(), mib.min(UPLOAD_MIB)))
+    }
+}
+
+/// Runs the call when it has its turn. The turn lasts until a large answer is sent. A stream limits its own memory,
+/// so its turn ends when it begins.
+pub(crate) async fn take_turn(
+    State(scope): State<Scope>,
+    request: Request,
+    next: Next,
+) -> Result<Response, Problem> {
+    let app = request.extensions().get::<Arc<AppState>>();
+    let Some((turns, count)) = app.and_then(|app| app.turns.needed_by(&request, scope)) else {
+        return Ok(next.run(request).await);
+    };
+    let turn = turns.acquire_many_owned(count).await;
+    let turn = turn.map_err(|_| Problem::defect())?;
+    let response = next.run(request).await;
+    match response.body().size_hint().exact() {
+        Some(length) if length > SMALL_BYTES as u64 => send_in_turn(response, turn).await,
+        _ => Ok(response),
+    }
+}
+
+/// The connection takes the next piece only when the client has read the earlier ones.
+async fn send_in_turn(response: Response, turn: OwnedSemaphorePermit) -> Result<Response, Problem> {
+    let (mut head, body) = response.into_parts();
+    let rest = to_bytes(body, usize::MAX).await;
+    let mut rest = rest.map_err(|_| Problem::defect())?;
+    (head.headers).insert(header::CONTENT_LENGTH, rest.len().into());
+    let pieces = std::iter::from_fn(move || {
+        let _turn = &turn;
+        let piece = rest.split_to(rest.len().min(SMALL_BYTES));
+        // A copy, because the last piece would keep the whole answer in memory.
+        (!piece.is_empty()).then(|| Ok::<_, Infallible>(piece.to_vec()))
+    });
+    let body = Body::from_stream(stream::iter(pieces));
+    Ok(Response::from_parts(head, body))
+}

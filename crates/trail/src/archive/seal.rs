@@ -1,0 +1,228 @@
+//! What the trail records about the archive, so that its chain and its signature cover the archive too
+//! (decision 95).
+//!
+//! | record | encoding |
+//! |---|---|
+//! | seal | 0, the number of the segment (varint), the end of its last block (varint), and the chain of that block |
+//! | erasure | 1, the [`BlockDigest`] before it, and the one after it |
+//! | expiry | 2, and the number of the segment (varint) |
+
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
+use std::{fmt, io};
+
+use bridge_core::codec::{ByteReader, DecodeError, put_varint};
+
+use crate::Trail;
+use crate::chain::ChainHash;
+use crate::recorder::{Recorder, TrailThread};
+
+const SEAL: u8 = 0;
+const ERASURE: u8 = 1;
+const EXPIRY: u8 = 2;
+
+/// One statement of the trail about the archive.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ArchiveRecord {
+    /// The bridge has written a segment up to here.
+    Seal { segment: u64, seal: Seal },
+    /// An operator erases messages from a block. It is written before the block changes.
+    Erasure { from: BlockDigest, to: BlockDigest },
+    /// The retention deletes a segment. It is written before the segment is deleted.
+    Expiry { segment: u64 },
+}
+
+/// The end of a block, and its chain, which covers all blocks before it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Seal {
+    pub(crate) end: u64,
+    pub(crate) chain: ChainHash,
+}
+
+/// Identifies the content of a block together with its place in the chain.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) struct BlockDigest([u8; 16]);
+
+/// The sum of the records of a trail about its archive.
+#[derive(Debug, Default)]
+pub(crate) struct ArchiveSeals {
+    /// The latest seal of each segment.
+    pub(crate) segments: BTreeMap<u64, Seal>,
+    /// What erasures have made of blocks that the bridge wrote.
+    erased: HashSet<BlockDigest>,
+    /// Erasures from a block that is not known as genuine. The record for that may be in another chain.
+    unproven: Vec<(BlockDigest, BlockDigest)>,
+    /// The highest segment that the retention has deleted. It deletes the oldest first.
+    pub(crate) expired: Option<u64>,
+    /// The trail has deleted its own records up to this time, in milliseconds.
+    pub(crate) forgotten_until: u64,
+}
+
+/// Opens a trail for writing.
+pub type TrailOpener = dyn Fn() -> io::Result<(Trail, TrailThread)> + Send + Sync;
+
+/// Where the records about an archive go.
+#[derive(Clone, Default)]
+pub(crate) enum Sealer {
+    /// The trail is off.
+    #[default]
+    Off,
+    Running(Arc<Recorder>),
+    /// This process opens the trail only for an erasure.
+    Closed(Arc<TrailOpener>),
+}
+
+// === impl ArchiveRecord ===
+
+impl ArchiveRecord {
+    /// Whether this record makes `earlier` unnecessary.
+    pub(crate) fn replaces(&self, earlier: &Self) -> bool {
+        match (self, earlier) {
+            (Self::Seal { segment, .. }, Self::Seal { segment: other, .. }) => segment == other,
+            _ => self == earlier,
+        }
+    }
+
+    pub(crate) fn write(&self, out: &mut Vec<u8>) {
+        match self {
+            Self::Seal { segment, seal } => {
+                out.push(SEAL);
+                put_varint(out, *segment);
+                put_varint(out, seal.end);
+                out.extend(seal.chain.0);
+            }
+            Self::Erasure { from, to } => {
+                out.push(ERASURE);
+                out.extend(from.0);
+                out.extend(to.0);
+            }
+            Self::Expiry { segment } => {
+                out.push(EXPIRY);
+                put_varint(out, *segment);
+            }
+        }
+    }
+
+    /// Reads the content of a block.
+    pub(crate) fn read_all(bytes: &[u8]) -> Result<Vec<Self>, DecodeError> {
+        let (mut reader, mut records) = (ByteReader::new(bytes), Vec::new());
+        while !reader.is_empty() {
+            records.push(match reader.u8()? {
+                SEAL => Self::Seal {
+                    segment: reader.varint()?,
+                    seal: Seal {
+                        end: reader.varint()?,
+                        chain: ChainHash(reader.array()?),
+                    },
+                },
+                ERASURE => Self::Erasure {
+                    from: BlockDigest(reader.array()?),
+                    to: BlockDigest(reader.array()?),
+                },
+                EXPIRY => Self::Expiry {
+                    segment: reader.varint()?,
+                },
+                _ => return Err(DecodeError("a record about the archive is unknown")),
+            });
+        }
+        Ok(records)
+    }
+}
+
+// === impl BlockDigest ===
+
+impl BlockDigest {
+    /// Stands for a block that is still as the bridge wrote it.
+    pub(crate) const ORIGINAL: Self = Self([0; 16]);
+
+    /// The digest of a block that has the chain `chain` and follows `before`. `content` is from
+    /// [`MessageBlock::content_hash`](crate::block::messages::MessageBlock::content_hash).
+    pub(crate) fn new(before: ChainHash, chain: ChainHash, content: blake3::Hash) -> Self {
+        let (mut hasher, mut digest) = (blake3::Hasher::new(), [0; 16]);
+        hasher.update(&before.0).update(&chain.0);
+        hasher.update(content.as_bytes());
+        hasher.finalize_xof().fill(&mut digest);
+        Self(digest)
+    }
+}
+
+// === impl ArchiveSeals ===
+
+impl ArchiveSeals {
+    pub(crate) fn add(&mut self, record: ArchiveRecord) {
+        match record {
+            ArchiveRecord::Seal { segment, seal } => {
+                let latest = self.segments.entry(segment).or_insert(seal);
+                if seal.end > latest.end {
+                    *latest = seal;
+                }
+            }
+            ArchiveRecord::Erasure { from, to } => {
+                if from == BlockDigest::ORIGINAL || self.erased.contains(&from) {
+                    self.erased.insert(to);
+                } else {
+                    self.unproven.push((from, to));
+                }
+            }
+            ArchiveRecord::Expiry { segment } => self.expired = self.expired.max(Some(segment)),
+        }
+    }
+
+    /// Call this after the last record. An erasure from a forged block does not make it genuine.
+    pub(crate) fn prove_erasures(&mut self) {
+        loop {
+            let unproven = std::mem::take(&mut self.unproven);
+            for &(from, to) in &unproven {
+                self.add(ArchiveRecord::Erasure { from, to });
+            }
+            if self.unproven.len() == unproven.len() {
+                return;
+            }
+        }
+    }
+
+    pub(crate) fn is_erased(&self, block: BlockDigest) -> bool {
+        self.erased.contains(&block)
+    }
+
+    /// Whether the trail may have deleted some of its records about this segment.
+    pub(crate) const fn may_have_forgotten(&self, segment: u64) -> bool {
+        segment <= self.forgotten_until
+    }
+}
+
+// === impl Sealer ===
+
+impl Sealer {
+    /// The recorder, if there is one, and the thread if this call has opened the trail.
+    pub(crate) fn open(&self) -> io::Result<(Self, Option<TrailThread>)> {
+        match self {
+            Self::Closed(open) => open().map(|(trail, thread)| (trail.sealer(), Some(thread))),
+            Self::Off | Self::Running(_) => Ok((self.clone(), None)),
+        }
+    }
+
+    /// Queues a seal. Nothing waits for it.
+    pub(crate) fn seal(&self, segment: u64, seal: Seal) {
+        if let Self::Running(recorder) = self {
+            recorder.add_archive_records(&[ArchiveRecord::Seal { segment, seal }]);
+        }
+    }
+
+    /// Blocks the thread until the records are durable. After an error, they stay queued.
+    pub(crate) fn record(&self, records: &[ArchiveRecord]) -> io::Result<()> {
+        let Self::Running(recorder) = self else {
+            return Ok(());
+        };
+        if !recorder.add_archive_records(records) {
+            return Err(io::Error::other("the writer of the trail has ended"));
+        }
+        futures_executor::block_on(recorder.flush(None))
+    }
+}
+
+impl fmt::Debug for Sealer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Sealer").finish_non_exhaustive()
+    }
+}
