@@ -8,7 +8,7 @@ sessions:
   plant: { url: "mqtt://localhost:1883", client_id: plant-7-postgres }
   database:
     url: postgres://bridge@localhost:5432/plant     # encrypted, unless the host is this machine
-    # password_file: /run/secrets/database          # or password
+    # password_file: /run/secrets/database          # or password, or oauth2
     # ca_file: /etc/mqtt-bridge/database-ca.pem
     # crl_file: /etc/mqtt-bridge/database-crl.pem
     # certificate_file: /etc/mqtt-bridge/database.pem

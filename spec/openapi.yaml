@@ -5266,6 +5266,12 @@ components:
           default: null
           maximum: 1000000
           minimum: 1
+        unverified:
+          type: boolean
+          description: |-
+            Also send archived messages that the trail does not cover. If the trail is signed, or shows that the archive
+            was changed, the job fails without this before it sends anything. It never sends a forged block.
+          default: false
       additionalProperties: false
     ResyncResponse:
       type: object

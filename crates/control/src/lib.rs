@@ -169,17 +169,23 @@ pub enum ControlError {
         "the bridge has no archive, so it has no originals; add `archive: {{ keep: 24h }}` to the file, and restart"
     )]
     NoArchive,
-    /// The trail does not cover some selected blocks of the archive, although it is signed or shows a change.
+    /// The trail does not cover some selected blocks of the archive. This is an error if the trail is signed, or if it
+    /// shows a change of the archive.
     #[error(
         "nothing was sent: the trail does not prove that the bridge wrote the archived messages from {from} to {to}. \
-         That is normal for those of version 0.2.0, and just before a crash; `mqtt-bridge trail verify` says more. To \
-         send them anyway, add --unverified, or `\"unverified\": true` in the API"
+         {}; `mqtt-bridge trail verify` says more. To send them anyway, add --unverified, or `\"unverified\": true` in the API",
+        .change.as_ref().map_or_else(
+            || "That is normal for messages from before version 0.3.0, from just before a crash, or from before the present signing key".to_owned(),
+            |change| format!("They may be forged, because somebody has changed the archive ({change})"),
+        )
     )]
     Unverified {
         /// The first arrival in these blocks.
         from: bridge_core::Timestamp,
         /// The last one.
         to: bridge_core::Timestamp,
+        /// The first change that the comparison has found.
+        change: Option<String>,
     },
     /// The archive cannot be read or changed.
     #[error("the archive cannot be used: {0}")]

@@ -1,4 +1,4 @@
-//! Checks the role of a client, records what it does not allow, and keeps the content of messages from viewers.
+//! Checks the role of a client, records forbidden calls, and keeps the content of messages from viewers.
 
 use std::sync::Arc;
 

@@ -19,7 +19,6 @@ pub(crate) mod state;
 mod table;
 pub(crate) mod tap;
 pub(crate) mod timeline;
-pub(crate) mod turns;
 
 use std::sync::Arc;
 

@@ -14,10 +14,10 @@ use tokio::sync::Semaphore;
 use tokio_util::task::TaskTracker;
 use tracing::error;
 
-use crate::api::turns::CallTurns;
 use crate::audit::{AuditRecord, Auditor};
 use crate::auth::{Auth, Principal};
 use crate::bridge::ManagedBridge;
+use crate::concurrency::ConcurrencyLimits;
 use crate::forbidden::ForbiddenCalls;
 use crate::mailbox::{CallState, ForwardedRequest, ForwardedResponse, Mailbox};
 use crate::problem::{Problem, ProblemKind};
@@ -36,7 +36,7 @@ pub(crate) struct AppState {
     pub(crate) auth: Arc<Auth>,
     pub(crate) auditor: Auditor,
     forbidden: Mutex<ForbiddenCalls>,
-    pub(crate) turns: CallTurns,
+    pub(crate) limits: Arc<ConcurrencyLimits>,
     /// Locked while a call reads the actions in the trail.
     reading_actions: Arc<tokio::sync::Mutex<()>>,
     /// Locked while a call tries a message against steps.
@@ -75,7 +75,7 @@ impl AppState {
             mailbox,
             auditor: Auditor::new(control.trail(), clock.clone()),
             forbidden: Mutex::default(),
-            turns: CallTurns::default(),
+            limits: Arc::default(),
             reading_actions: Arc::default(),
             explaining: Arc::default(),
             bridge,

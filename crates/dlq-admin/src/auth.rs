@@ -132,6 +132,11 @@ impl Principal {
         }
     }
 
+    /// Whether the client has come over the network.
+    pub(crate) fn has_token(&self) -> bool {
+        self.access == ClientAccess::Token
+    }
+
     /// Whether the client may learn anything about payloads and headers.
     pub(crate) fn reads_content(&self) -> bool {
         self.role >= AccessRole::Reader

@@ -157,6 +157,7 @@ async fn authenticate(
 
 /// Gives the state to the layers of a call, which are made before the state exists.
 async fn add_state(State(app): State<Arc<AppState>>, mut request: Request, next: Next) -> Response {
+    request.extensions_mut().insert(app.limits.clone());
     request.extensions_mut().insert(app);
     next.run(request).await
 }

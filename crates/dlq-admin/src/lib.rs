@@ -31,6 +31,7 @@ mod audit;
 mod auth;
 mod bridge;
 pub mod client;
+mod concurrency;
 mod error;
 mod forbidden;
 mod guard;

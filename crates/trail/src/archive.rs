@@ -85,7 +85,7 @@ impl Archive {
     /// The same archive for a command that has locked the data folder. An erasure opens the trail with `open`.
     #[must_use]
     pub fn with_closed_trail(self, open: Arc<TrailOpener>) -> Self {
-        let sealer = Sealer::Closed(open);
+        let sealer = Sealer::OnDemand(open);
         Self { sealer, ..self }
     }
 
@@ -197,14 +197,15 @@ impl Archive {
 
     /// Compares the blocks of `written` in the period of `query` with `trail`, and begins to read them. The scan has a
     /// gap in place of each forged block, and of each unverified one unless `reads_unverified` agrees after the
-    /// comparison. The trail must have been flushed after the archive, and that after `written` was noted. This call
+    /// comparison. Before this call, take the snapshot, flush the archive, and then flush the trail. This call
     /// blocks the thread.
     ///
     /// # Errors
     /// The archive is off, or one of the two storages cannot be read.
     pub fn checked_scan<'a>(
         &'a self,
-        (written, query): (ArchiveSnapshot, &'a ArchiveQuery),
+        written: ArchiveSnapshot,
+        query: &'a ArchiveQuery,
         trail: &Trail,
         reads_unverified: impl FnOnce(&ArchiveReport) -> bool,
     ) -> io::Result<(ArchiveScan<'a>, ArchiveReport)> {
@@ -212,11 +213,11 @@ impl Archive {
         let first = written.0.iter().find(|it| query.may_be_in(it));
         let first = first.map_or(u64::MAX, |it| it.number);
         let since = query.since.map_or(0, Timestamp::as_millis).min(first);
-        let Some((seals, has_gaps)) = trail.archive_seals(since)? else {
+        let Some(seals) = trail.archive_seals(since)? else {
             let scan = ArchiveScan::new(storage, written.0, query);
             return Ok((scan, ArchiveReport::default()));
         };
-        let checker = ArchiveChecker::new(storage, seals, has_gaps)?;
+        let checker = ArchiveChecker::new(storage, seals)?;
         let report = checker.report(query, Some(&written.0))?;
         let scan = ArchiveScan::new(storage, written.0, query);
         Ok((scan.checked(checker, reads_unverified(&report)), report))

@@ -105,7 +105,7 @@ impl fmt::Display for TrailGap {
             ),
             GapCause::Forged(segment) => write!(
                 f,
-                "a block of {segment} is not what the bridge wrote: its messages from {period} are left out; \
+                "a block of {segment} is not what the bridge wrote, or a delete has just changed it: its messages {period} are left out; \
                  run `mqtt-bridge trail verify`"
             ),
             GapCause::Lost(count) => write!(

@@ -232,15 +232,15 @@ impl Trail {
         match (&self.recorder, self.open_problem.clone()) {
             (Some(recorder), _) => Sealer::Running(recorder.clone()),
             (None, Some(why)) => {
-                Sealer::Closed(Arc::new(move || Err(io::Error::other(why.to_string()))))
+                Sealer::OnDemand(Arc::new(move || Err(io::Error::other(why.to_string()))))
             }
             (None, None) => Sealer::Off,
         }
     }
 
-    /// What this trail has recorded about the archive from the time `since` on, in milliseconds, and whether it may
-    /// lack some of that. `None` if the trail is off.
-    fn archive_seals(&self, since: u64) -> io::Result<Option<(ArchiveSeals, bool)>> {
+    /// What this trail has recorded about the archive from the time `since` on, in milliseconds.
+    /// `None` if the trail is off.
+    fn archive_seals(&self, since: u64) -> io::Result<Option<ArchiveSeals>> {
         let options = VerifyOptions {
             keys: self
                 .audit

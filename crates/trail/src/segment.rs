@@ -317,16 +317,18 @@ impl<'a> BlockReader<'a> {
         before.extend(self.in_window(self.body)) == chain
     }
 
-    /// Whether one of `keys` has signed the block at this position, which follows `before`. `None`
-    /// if the block has no signature.
+    /// Whether one of `keys` has signed the block at this position, which follows `before` and has the hash `chain`.
+    /// `None` if the block has no signature.
     pub(crate) fn is_signed(
         &mut self,
         at: u64,
         before: ChainHash,
+        chain: ChainHash,
         keys: &[VerifyingKey],
     ) -> io::Result<Option<bool>> {
         let header = self.bytes(0, HEADER)?.to_vec();
-        if self.block_at(at)?.is_none() {
+        // The block is read again, and somebody may have swapped it since.
+        if self.block_at(at)?.is_none() || !self.follows(before, chain) {
             return Ok(Some(false));
         }
         let (unsigned, signature) = TrailBlock::split_signature(self.in_window(self.body));

@@ -181,7 +181,8 @@ impl fmt::Display for IntegrityError {
             }
             Kind::ArchiveChanged => write!(
                 f,
-                "the bridge has not written the block at byte {at}, and the trail has no erasure that explains it"
+                "the bridge has not written the block at byte {at}, and the trail has no erasure that explains it: somebody \
+                 has changed the block, or has erased from it while the trail was off"
             ),
             Kind::ArchiveReplaced => f.write_str(
                 "it is not what the bridge wrote: its messages were changed, or it is from another archive",
@@ -227,26 +228,31 @@ pub fn verify(storage: &dyn TrailStorage, options: &VerifyOptions) -> io::Result
     Ok(report)
 }
 
-/// What the trail has recorded about the archive from the time `since` on, in milliseconds, and whether it may lack
-/// some of that.
+/// What the trail has recorded about the archive from the time `since` on, in milliseconds.
 pub(crate) fn archive_seals(
     storage: &dyn TrailStorage,
     options: &VerifyOptions,
     since: u64,
-) -> io::Result<(ArchiveSeals, bool)> {
+) -> io::Result<ArchiveSeals> {
     use IntegrityErrorKind::{BeginningMissing, BeginningNotSigned};
-    let (report, seals) = check_trail(storage, options, since)?;
+    let (report, mut seals) = check_trail(storage, options, since)?;
     // The beginning was not read.
     let is_gap = |it: &IntegrityError| !matches!(it.kind, BeginningMissing | BeginningNotSigned);
     let segments = storage.catalog()?.segments;
     let was_off = segments.iter().any(|it| it.precedes_trail_off);
-    Ok((seals, was_off || report.problems.iter().any(is_gap)))
+    seals.has_gaps = was_off || report.problems.iter().any(is_gap);
+    Ok(seals)
 }
 
-/// Adds `records` to those of a segment. A seal replaces the one before it, so that they need little memory.
+/// Adds `records` to those of a segment. Of a run of seals only the first and the last stay, which saves memory.
 fn add_archive_records(known: &mut Vec<ArchiveRecord>, records: Vec<ArchiveRecord>) {
     for record in records {
-        known.pop_if(|last| record.replaces(last));
+        if known
+            .last_chunk::<2>()
+            .is_some_and(|run| run.iter().all(|it| record.replaces(it)))
+        {
+            known.pop();
+        }
         known.push(record);
     }
 }
@@ -369,7 +375,7 @@ impl Verifier<'_> {
             .entry(segment.chain.clone())
             .or_insert(number);
         if !self.options.keys.is_empty() {
-            let is_signed = blocks.is_signed(at, before, &self.options.keys)?;
+            let is_signed = blocks.is_signed(at, before, summary.chain, &self.options.keys)?;
             self.note_signature(number, is_signed, is_intact);
             if is_signed != Some(true) {
                 // Its records of the retention may be forged.
@@ -470,7 +476,7 @@ impl Verifier<'_> {
         let contains = self.options.contains;
         self.report.has_expected_chain = contains.is_some_and(|hash| self.has_block(hash));
         self.report.covers_archive = !self.seals.segments.is_empty();
-        self.seals.forgotten_until = self.deleted_until().map_or(0, Timestamp::as_millis);
+        self.seals.trail_deleted_until = self.deleted_until().map_or(0, Timestamp::as_millis);
         self.seals.prove_erasures();
         (self.report, self.seals)
     }

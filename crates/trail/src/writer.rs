@@ -227,7 +227,7 @@ impl TrailWriter {
         audit: AuditOptions,
         now: Timestamp,
     ) -> io::Result<Self> {
-        Self::open_after(ClockJumps::default(), storage, limits, (audit, None), now)
+        Self::open_after(ClockJumps::default(), storage, limits, audit, None, now)
     }
 
     /// Like [`Self::open`], with the time of `clock` and the jumps that it has made.
@@ -238,7 +238,7 @@ impl TrailWriter {
         clock: &dyn Clock,
     ) -> io::Result<Self> {
         let jumps = clock.history().jumps();
-        Self::open_after(jumps, storage, limits, (audit, None), clock.wall())
+        Self::open_after(jumps, storage, limits, audit, None, clock.wall())
     }
 
     /// Like [`Self::open_now`], for the chain of an archive.
@@ -249,14 +249,15 @@ impl TrailWriter {
         clock: &dyn Clock,
     ) -> io::Result<Self> {
         let (jumps, audit) = (clock.history().jumps(), AuditOptions::default());
-        Self::open_after(jumps, storage, limits, (audit, Some(sealer)), clock.wall())
+        Self::open_after(jumps, storage, limits, audit, Some(sealer), clock.wall())
     }
 
     fn open_after(
         jumps: ClockJumps,
         storage: Arc<dyn TrailStorage>,
         limits: TrailRetention,
-        (audit, sealer): (AuditOptions, Option<Sealer>),
+        audit: AuditOptions,
+        sealer: Option<Sealer>,
         now: Timestamp,
     ) -> io::Result<Self> {
         let mut writer = Self {
@@ -410,6 +411,10 @@ impl TrailWriter {
         self.write_pending(now)
     }
 
+    const fn is_archive(&self) -> bool {
+        self.sealer.is_some()
+    }
+
     /// Whether somebody relies on each seal at once: an auditor with the key, or another replica.
     pub(crate) fn seals_at_once(&self) -> bool {
         self.audit.signing_key.is_some() || self.storage.is_shared()
@@ -538,7 +543,7 @@ impl TrailWriter {
         self.current = Some(CurrentSegment {
             number,
             header,
-            segment_count: if self.sealer.is_some() {
+            segment_count: if self.is_archive() {
                 ARCHIVE_SEGMENT_COUNT
             } else {
                 TARGET_SEGMENT_COUNT
@@ -786,7 +791,7 @@ impl TrailWriter {
         segment: &TrailSegment,
         now: Timestamp,
     ) -> io::Result<Option<RetentionRecord>> {
-        if self.sealer.is_some() {
+        if self.is_archive() {
             return Ok(None);
         }
         let mut blocks = BlockReader::open(&*self.storage, segment)?;
@@ -797,7 +802,8 @@ impl TrailWriter {
             // Without its own header, it may be a copy of a newer segment.
             Some(key) => {
                 blocks.header.is_none()
-                    || blocks.is_signed(last.at, last.before, &[key.public()])? != Some(true)
+                    || blocks.is_signed(last.at, last.before, last.hash, &[key.public()])?
+                        != Some(true)
             }
             None => false,
         };

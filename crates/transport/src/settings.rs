@@ -294,6 +294,7 @@ fn read_session(
             }
         }
     }
+    fields.login.check_alone(section);
     let identity = identity?;
     let values_file = format!("{}.values", session.id);
     let mut config = SessionConfig {

@@ -15,7 +15,7 @@ use crate::client::{AdminClient, local};
 use crate::output::{self, Column, Text};
 
 /// The kinds of actions that the trail has.
-const KINDS: [&str; 17] = [
+const KINDS: [&str; 18] = [
     "redrive",
     "resend",
     "search",
@@ -33,6 +33,7 @@ const KINDS: [&str; 17] = [
     "read",
     "export",
     "tap with payloads",
+    "forbidden",
 ];
 
 /// The arguments of `mqtt-bridge actions`.

@@ -101,11 +101,14 @@ fn storage(args: &DataDirArgs, may_be_deleted: bool) -> anyhow::Result<Arc<dyn T
 fn archive(args: &DataDirArgs) -> anyhow::Result<Option<Arc<dyn TrailStorage>>> {
     if args.data_dir.is_none() {
         let config = args.config.load()?;
-        if config.shared_queue().is_some() && config.archive.is_none() {
+        if config.archive.is_some() {
+            // If the whole folder is gone, each of its files is missing.
+            let folder = || Arc::new(TrailFolder::new(config.data_dir.join(ARCHIVE))) as _;
+            return Ok(Some(
+                bridge_service::shared_archive(&config)?.unwrap_or_else(folder),
+            ));
+        } else if config.shared_queue().is_some() {
             return Ok(None);
-        }
-        if let Some(shared) = bridge_service::shared_archive(&config)? {
-            return Ok(Some(shared));
         }
     }
     let folder = args.path()?.join(ARCHIVE);

@@ -45,7 +45,7 @@ pub struct Resend {
     /// Only run the steps, and count.
     pub dry_run: bool,
     /// Also send the messages of blocks that the trail does not cover. See [`ControlError::Unverified`].
-    pub unverified: bool,
+    pub allows_unverified: bool,
     /// Leave out the messages that have arrived or have reached their state after this time.
     pub counted_at: Option<Timestamp>,
     /// The selection in words.

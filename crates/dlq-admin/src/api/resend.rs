@@ -187,7 +187,7 @@ impl RecordedRequest {
             dead_letters,
             rate: request.rate.and_then(NonZeroU32::new),
             dry_run: request.dry_run,
-            unverified: request.unverified,
+            allows_unverified: request.unverified,
             counted_at: read("counted_at", request.counted_at.as_ref(), |text| {
                 request::instant(text, now)
             })?,

@@ -7,10 +7,10 @@ use axum::middleware::{from_fn, from_fn_with_state};
 use axum::routing::MethodRouter;
 
 use super::scope::{self, Scope};
-use super::turns::take_turn;
 use crate::access::{authorize, hide_content};
 use crate::app::AppState;
 use crate::auth::AccessRole;
+use crate::concurrency::limit_concurrency;
 
 /// The calls of the API. It takes no call without its least role and its scope.
 #[derive(Default)]
@@ -25,7 +25,10 @@ impl CallTable {
     ) -> Self {
         let call = call.route_layer(from_fn_with_state(scope, scope::apply));
         let call = call.route_layer(from_fn(hide_content));
-        let call = call.route_layer(from_fn_with_state(scope, take_turn));
+        let call = call.route_layer(from_fn_with_state(
+            scope == Scope::Forwarded,
+            limit_concurrency,
+        ));
         let call = call.route_layer(from_fn_with_state(least, authorize));
         self.0.push((path, scope, call));
         self

@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use bridge_core::{BoxFuture, StoreError, TopicFilter};
 use bridge_net::http::{ServerLimits, serve};
-use bridge_net::keys::{Reload, ServerCertificate};
+use bridge_net::keys::{Reload, ServerCertificate, Trust};
+use bridge_transport_kit::credentials::CredentialSource;
 use bridge_transport_kit::{LinkFault, Receiver, RefusedFilters, SourceInbox};
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
@@ -20,6 +21,7 @@ use crate::endpoint::{HttpEndpoint, SaveRequest};
 use crate::idempotency::KnownKeys;
 use crate::key_log::KeyLog;
 use crate::settings::HttpSettings;
+use crate::signature::SignatureSettings;
 
 const LIMITS: ServerLimits = ServerLimits {
     // Further connections wait, so that the journal and the other sessions can still open files.
@@ -58,6 +60,32 @@ impl HttpListener {
         };
         let read = spawn_blocking(|| ServerCertificate::read(tls)).await;
         Ok(Some(Arc::new(read.map_err(LinkFault::unavailable)??)))
+    }
+
+    /// Makes it a condition if a file is unusable that lets clients in. The source itself never uses these logins,
+    /// because they would fall back to an old secret.
+    fn watch_files(&self) {
+        let HttpSettings {
+            options,
+            tls,
+            credentials,
+            ..
+        } = &*self.settings;
+        let signature = options
+            .signature
+            .as_ref()
+            .and_then(SignatureSettings::secret);
+        let login = CredentialSource {
+            secret: options.secret(),
+            tls: tls.clone().filter(|tls| tls.trust != Trust::System),
+            proxy: None,
+        };
+        credentials.login("clients", login);
+        let signature = CredentialSource {
+            secret: signature.map(Into::into),
+            ..CredentialSource::default()
+        };
+        credentials.login("signature of clients", signature);
     }
 
     /// Checks the files of the certificate for ever.
@@ -129,6 +157,7 @@ impl HttpListener {
     }
 
     async fn listen(&self, inbox: &SourceInbox) -> Result<(), LinkFault> {
+        self.watch_files();
         let certificate = self.certificate().await?;
         let listener = self.bind().await.map_err(|error| cannot_listen(&error))?;
         let mut log = KeyLog::new(inbox.documents(), &self.settings.id);

@@ -35,6 +35,10 @@ enum Unaccepted {
     /// The answer for the messages, with the status if there was a response.
     #[error("HTTP {}", .1.unwrap_or_default())]
     Answer(RequestAnswer, Option<StatusCode>),
+    /// The answer to a request with new credentials. nginx refuses a client certificate with this status, and many
+    /// applications refuse a signature with it. The old credentials show whether the message is the cause.
+    #[error("HTTP 400 Bad Request")]
+    BadRequest(RequestAnswer),
     /// The connection has failed.
     #[error(transparent)]
     Fault(#[from] LinkFault),
@@ -51,6 +55,7 @@ impl LoginError for Unaccepted {
                 *status,
                 Some(StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN)
             ),
+            Self::BadRequest(_) => true,
             Self::Fault(fault) => fault.may_be_refusal(),
             Self::Keys(_) => false,
         }
@@ -125,7 +130,9 @@ impl HttpSender {
             }
         }
         match result {
-            Ok(answer) | Err(Unaccepted::Answer(answer, _)) => Ok(answer),
+            Ok(answer) | Err(Unaccepted::Answer(answer, _) | Unaccepted::BadRequest(answer)) => {
+                Ok(answer)
+            }
             Err(Unaccepted::Fault(fault)) => {
                 self.without_connection(fault).map(RequestAnswer::Whole)
             }
@@ -197,6 +204,11 @@ impl HttpSender {
                     let answer = RequestAnswer::Whole(answer);
                     return if status.is_success() {
                         Ok(answer)
+                    } else if status == StatusCode::BAD_REQUEST
+                        && (self.login.has_fallback_for(&credentials)
+                            || self.signing.has_fallback_for(&signing))
+                    {
+                        Err(Unaccepted::BadRequest(answer))
                     } else {
                         Err(Unaccepted::Answer(answer, Some(status)))
                     };

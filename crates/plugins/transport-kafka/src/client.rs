@@ -18,7 +18,7 @@ use rdkafka::{ClientConfig, ClientContext};
 use tokio::sync::Notify;
 use tracing::debug;
 
-use crate::login::KafkaLogin;
+use crate::credentials::KafkaLogin;
 use crate::{KafkaSettings, SaslMechanism};
 
 /// The properties that the guarantees depend on, or that have a field of their own.

@@ -5,6 +5,7 @@
 
 mod access;
 mod client;
+mod credentials;
 mod login;
 mod offsets;
 mod position;

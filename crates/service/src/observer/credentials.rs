@@ -57,15 +57,15 @@ impl Certificates {
                 CertificateKind::Server => "the certificate of the server of",
                 CertificateKind::TokenServer => "the certificate of the token server of",
             };
-            let state = if expiry <= now {
-                "has expired"
+            let (state, verb) = if expiry <= now {
+                ("has expired", "was")
             } else {
-                "expires soon"
+                ("expires soon", "is")
             };
             let summary = format!("{what} {field} {state}");
             let symptom = Symptom::new(ConditionType::CertificateExpiring, summary);
             of_field(
-                symptom.because(format!("it is valid until {expiry}")),
+                symptom.because(format!("it {verb} valid until {expiry}")),
                 &field,
             )
         };

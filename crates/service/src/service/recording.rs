@@ -20,11 +20,11 @@ pub(super) async fn open(
     clock: &Arc<dyn Clock>,
 ) -> Result<(Trail, Vec<TrailThread>), ServiceError> {
     // The trail ends last, because it records the last block of the archive.
-    let (trail, second) = open_trail(config, store, clock).await?;
-    let (archive, first) = open_archive(config, store, &trail, clock).await?;
+    let (trail, trail_thread) = open_trail(config, store, clock).await?;
+    let (archive, archive_thread) = open_archive(config, store, &trail, clock).await?;
     Ok((
         trail.with_archive(archive),
-        first.into_iter().chain(second).collect(),
+        archive_thread.into_iter().chain(trail_thread).collect(),
     ))
 }
 

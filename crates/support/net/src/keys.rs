@@ -44,6 +44,8 @@ pub enum KeyError {
     NotText { path: PathBuf },
     #[error("{} {}", path.display(), error.about(path.display()))]
     Pem { path: PathBuf, error: PemError },
+    #[error("the trusted certificates are being read again")]
+    TrustNotRead,
     #[error("the key is not Base64")]
     NotBase64,
     #[error("no OAuth 2 token from {server}: {why}")]

@@ -1,7 +1,6 @@
 //! Compares the archive with what the trail has recorded about it.
 
 use std::io;
-use std::ops::Range;
 
 use bridge_core::Timestamp;
 
@@ -32,6 +31,8 @@ pub(super) struct CheckedBlock {
     pub(super) content: blake3::Hash,
     span: (Timestamp, Timestamp),
     is_erased: bool,
+    /// See [`ArchiveSeals::is_outdated`].
+    is_outdated: bool,
 }
 
 /// The result of comparing an archive with its trail.
@@ -40,14 +41,14 @@ pub struct ArchiveReport {
     /// The number of blocks with messages that the bridge has written.
     pub verified: u64,
     /// How many of them have lost messages by a recorded erasure.
-    pub erased: u64,
-    /// The number of blocks that no record covers: those of version 0.2.0, those before a crash, and those that
-    /// are older than the trail.
+    pub erased_blocks: u64,
+    /// The number of blocks that no record covers. Blocks are unverified if version 0.2.0 wrote them, if a crash came
+    /// before their record, if that record is deleted or signed with another key, or if they still have erased messages.
     pub unverified: u64,
     /// The first and the last arrival in these blocks.
     pub unverified_span: Option<(Timestamp, Timestamp)>,
     /// When the newest segment began that the retention has deleted.
-    pub deleted_until: Option<Timestamp>,
+    pub newest_deleted: Option<Timestamp>,
     /// What somebody else has changed or deleted.
     pub problems: Vec<IntegrityError>,
 }
@@ -59,8 +60,6 @@ pub(super) struct ArchiveChecker<'a> {
     seals: ArchiveSeals,
     /// Listed after the trail was read, so each one is at least as long as its seal says.
     segments: Vec<TrailSegment>,
-    /// Whether the trail may lack the record of an erasure.
-    has_gaps: bool,
 }
 
 /// The check of one segment while it runs.
@@ -72,16 +71,11 @@ struct SegmentCheck {
 
 impl<'a> ArchiveChecker<'a> {
     /// `seals` has to be read before this call.
-    pub(super) fn new(
-        storage: &'a dyn TrailStorage,
-        seals: ArchiveSeals,
-        has_gaps: bool,
-    ) -> io::Result<Self> {
+    pub(super) fn new(storage: &'a dyn TrailStorage, seals: ArchiveSeals) -> io::Result<Self> {
         Ok(Self {
             storage,
             seals,
             segments: storage.catalog()?.segments,
-            has_gaps,
         })
     }
 
@@ -92,7 +86,7 @@ impl<'a> ArchiveChecker<'a> {
         written: Option<&[TrailSegment]>,
     ) -> io::Result<ArchiveReport> {
         let mut report = ArchiveReport {
-            deleted_until: self.seals.expired.map(Timestamp::from_millis),
+            newest_deleted: self.seals.expired.map(Timestamp::from_millis),
             ..ArchiveReport::default()
         };
         let problem = |number, (at, kind)| IntegrityError {
@@ -102,10 +96,7 @@ impl<'a> ArchiveChecker<'a> {
             kind,
         };
         for &number in self.seals.segments.keys() {
-            if self.segment(number).is_none()
-                && Some(number) > self.seals.expired
-                && !self.seals.may_have_forgotten(number)
-            {
+            if self.segment(number).is_none() && Some(number) > self.seals.expired {
                 (report.problems).push(problem(number, (0, IntegrityErrorKind::FileMissing)));
             }
         }
@@ -148,10 +139,6 @@ impl<'a> ArchiveChecker<'a> {
             }
             followed => followed?,
         }
-        if !self.seals.segments.contains_key(&number) {
-            check.problems.clear();
-            check.judge(0..u64::MAX, BlockVerdict::Unverified);
-        }
         Ok(check)
     }
 
@@ -169,9 +156,7 @@ impl<'a> ArchiveChecker<'a> {
             let (at, chain) = match reader.next()? {
                 NextBlock::Block { at, chain } => (at, chain),
                 NextBlock::Damaged { at } => {
-                    if at < sealed_end {
-                        check.problems.push((at, IntegrityErrorKind::Changed));
-                    }
+                    check.problems.push((at, IntegrityErrorKind::Changed));
                     before = None;
                     continue;
                 }
@@ -185,6 +170,7 @@ impl<'a> ArchiveChecker<'a> {
                     content: it.content_hash(reader.body(), &reader.overflow(&it)?),
                     span: (it.summary.earliest, it.summary.latest),
                     is_erased: false,
+                    is_outdated: false,
                 }),
                 _ => None,
             };
@@ -196,14 +182,16 @@ impl<'a> ArchiveChecker<'a> {
             if at < sealed_end && !follows && !is_erased {
                 linked_from = reader.at;
                 // After damage, nobody knows what this block should follow.
-                is_forged = before.is_some() && !self.seals.may_have_forgotten(segment.number);
+                is_forged =
+                    before.is_some() && !self.seals.records_may_be_deleted(segment.number, at);
             }
             if is_forged {
                 (check.problems).push((at, IntegrityErrorKind::ArchiveChanged));
             }
             if let Some(block) = &mut block {
                 block.is_erased = is_erased;
-                if is_forged && (is_closed || !self.has_gaps) {
+                block.is_outdated = digest.is_some_and(|it| self.seals.is_outdated(it));
+                if is_forged && (is_closed || !self.seals.has_gaps) {
                     block.verdict = BlockVerdict::Forged;
                 }
             }
@@ -217,7 +205,12 @@ impl<'a> ArchiveChecker<'a> {
         match (seal, sealed_chain) {
             (None, _) => {}
             (Some(seal), Some(chain)) if chain == seal.chain => {
-                check.judge(linked_from..sealed_end, BlockVerdict::Verified);
+                let is_proven = |block: &&mut CheckedBlock| {
+                    (linked_from..sealed_end).contains(&block.at) && !block.is_outdated
+                };
+                for block in check.blocks.iter_mut().filter(is_proven) {
+                    block.verdict = BlockVerdict::Verified;
+                }
             }
             (Some(_), None) if segment.length < sealed_end || before.is_none() => {
                 if segment.length < sealed_end {
@@ -226,19 +219,12 @@ impl<'a> ArchiveChecker<'a> {
             }
             (Some(_), _) => {
                 check.problems = vec![(0, IntegrityErrorKind::ArchiveReplaced)];
-                check.judge(0..u64::MAX, BlockVerdict::Forged);
+                for block in &mut check.blocks {
+                    block.verdict = BlockVerdict::Forged;
+                }
             }
         }
         Ok(())
-    }
-}
-
-impl SegmentCheck {
-    fn judge(&mut self, positions: Range<u64>, verdict: BlockVerdict) {
-        let blocks = self.blocks.iter_mut();
-        for block in blocks.filter(|block| positions.contains(&block.at)) {
-            block.verdict = verdict;
-        }
     }
 }
 
@@ -247,7 +233,7 @@ impl ArchiveReport {
         match block.verdict {
             BlockVerdict::Verified => {
                 self.verified += 1;
-                self.erased += u64::from(block.is_erased);
+                self.erased_blocks += u64::from(block.is_erased);
             }
             BlockVerdict::Unverified => {
                 self.unverified += 1;
@@ -264,7 +250,7 @@ pub(crate) fn check_all(
     storage: &dyn TrailStorage,
     seals: ArchiveSeals,
 ) -> io::Result<ArchiveReport> {
-    let mut checker = ArchiveChecker::new(storage, seals, false)?;
+    let mut checker = ArchiveChecker::new(storage, seals)?;
     // The catalog may be forged, and must not make the check skip a segment.
     for segment in &mut checker.segments {
         segment.summary = None;

@@ -5,7 +5,7 @@
 use std::io;
 use std::ops::ControlFlow;
 
-use super::seal::{ArchiveRecord, BlockDigest, Sealer};
+use super::seal::{ArchiveRecord, BlockDigest, Erasure, Sealer};
 use super::{Archive, ArchiveQuery};
 use crate::block::BlockContent;
 use crate::block::messages::ArchivedMessage;
@@ -159,13 +159,11 @@ impl Eraser<'_> {
             let digest = |body: &[u8], overflow: &[u8]| {
                 BlockDigest::new(before, chain, block.content_hash(body, overflow))
             };
-            let from = if reader.follows(before, chain) {
-                BlockDigest::ORIGINAL
-            } else {
-                digest(reader.body(), &overflow)
-            };
-            let to = digest(&new.0, &new.1);
-            self.records.push(ArchiveRecord::Erasure { from, to });
+            self.records.push(ArchiveRecord::Erasure(Erasure {
+                is_first: reader.follows(before, chain),
+                from: digest(reader.body(), &overflow),
+                to: digest(&new.0, &new.1),
+            }));
             self.blocks.push(reader.replacement(chain, new)?);
         }
         self.part.erased += selected.len() as u64;

@@ -339,12 +339,12 @@ impl<'a> ArchiveScan<'a> {
             Ok(BlockContent::Messages(block)) if is_there => {
                 found.count = block.summary.records as u64;
                 let overflow = reader.overflow(&block)?;
-                let is_genuine =
-                    self.is_genuine(first, || block.content_hash(reader.body(), &overflow));
-                if !is_genuine {
+                let may_read =
+                    self.may_read(first, || block.content_hash(reader.body(), &overflow));
+                if !may_read {
                     fault = BlockFault::Forged((block.summary.earliest, block.summary.latest));
                 }
-                let block = block.with_overflow(&overflow).ok().filter(|_| is_genuine);
+                let block = block.with_overflow(&overflow).ok().filter(|_| may_read);
                 let mut read = |block: MessageBlock<'_>| {
                     let erased = block.erased()?.into_iter().filter(|it| *it).count();
                     found.count -= erased as u64;
@@ -375,7 +375,7 @@ impl<'a> ArchiveScan<'a> {
     }
 
     /// Whether the check allows this block, and has seen the same content. Somebody may have changed it since.
-    fn is_genuine(&self, at: TrailPosition, content: impl FnOnce() -> blake3::Hash) -> bool {
+    fn may_read(&self, at: TrailPosition, content: impl FnOnce() -> blake3::Hash) -> bool {
         let Some(blocks) = self.checked.get(&at.segment) else {
             return true;
         };

@@ -4,7 +4,7 @@
 //! | record | encoding |
 //! |---|---|
 //! | seal | 0, the number of the segment (varint), the end of its last block (varint), and the chain of that block |
-//! | erasure | 1, the [`BlockDigest`] before it, and the one after it |
+//! | erasure | 1, whether the block is as the bridge wrote it (one byte), its [`BlockDigest`], and the one after the erasure |
 //! | expiry | 2, and the number of the segment (varint) |
 
 use std::collections::{BTreeMap, HashSet};
@@ -27,9 +27,18 @@ pub(crate) enum ArchiveRecord {
     /// The bridge has written a segment up to here.
     Seal { segment: u64, seal: Seal },
     /// An operator erases messages from a block. It is written before the block changes.
-    Erasure { from: BlockDigest, to: BlockDigest },
+    Erasure(Erasure),
     /// The retention deletes a segment. It is written before the segment is deleted.
     Expiry { segment: u64 },
+}
+
+/// The change of one block by an erasure.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Erasure {
+    /// Whether the block was still as the bridge wrote it.
+    pub(crate) is_first: bool,
+    pub(crate) from: BlockDigest,
+    pub(crate) to: BlockDigest,
 }
 
 /// The end of a block, and its chain, which covers all blocks before it.
@@ -48,14 +57,20 @@ pub(crate) struct BlockDigest([u8; 16]);
 pub(crate) struct ArchiveSeals {
     /// The latest seal of each segment.
     pub(crate) segments: BTreeMap<u64, Seal>,
-    /// What erasures have made of blocks that the bridge wrote.
+    /// The end of the earliest seal of each segment that the trail still has.
+    first_ends: BTreeMap<u64, u64>,
+    /// The digests of genuine blocks after a recorded erasure.
     erased: HashSet<BlockDigest>,
+    /// The digests of blocks before a recorded erasure.
+    outdated: HashSet<BlockDigest>,
     /// Erasures from a block that is not known as genuine. The record for that may be in another chain.
-    unproven: Vec<(BlockDigest, BlockDigest)>,
+    unproven: Vec<Erasure>,
     /// The highest segment that the retention has deleted. It deletes the oldest first.
     pub(crate) expired: Option<u64>,
     /// The trail has deleted its own records up to this time, in milliseconds.
-    pub(crate) forgotten_until: u64,
+    pub(crate) trail_deleted_until: u64,
+    /// Whether the trail is damaged or was off, so that it may lack the record of an erasure.
+    pub(crate) has_gaps: bool,
 }
 
 /// Opens a trail for writing.
@@ -68,8 +83,8 @@ pub(crate) enum Sealer {
     #[default]
     Off,
     Running(Arc<Recorder>),
-    /// This process opens the trail only for an erasure.
-    Closed(Arc<TrailOpener>),
+    /// This process opens the trail only for an erasure, which fails if that is impossible.
+    OnDemand(Arc<TrailOpener>),
 }
 
 // === impl ArchiveRecord ===
@@ -91,10 +106,10 @@ impl ArchiveRecord {
                 put_varint(out, seal.end);
                 out.extend(seal.chain.0);
             }
-            Self::Erasure { from, to } => {
-                out.push(ERASURE);
-                out.extend(from.0);
-                out.extend(to.0);
+            Self::Erasure(erasure) => {
+                out.extend([ERASURE, u8::from(erasure.is_first)]);
+                out.extend(erasure.from.0);
+                out.extend(erasure.to.0);
             }
             Self::Expiry { segment } => {
                 out.push(EXPIRY);
@@ -115,10 +130,11 @@ impl ArchiveRecord {
                         chain: ChainHash(reader.array()?),
                     },
                 },
-                ERASURE => Self::Erasure {
+                ERASURE => Self::Erasure(Erasure {
+                    is_first: reader.u8()? != 0,
                     from: BlockDigest(reader.array()?),
                     to: BlockDigest(reader.array()?),
-                },
+                }),
                 EXPIRY => Self::Expiry {
                     segment: reader.varint()?,
                 },
@@ -132,9 +148,6 @@ impl ArchiveRecord {
 // === impl BlockDigest ===
 
 impl BlockDigest {
-    /// Stands for a block that is still as the bridge wrote it.
-    pub(crate) const ORIGINAL: Self = Self([0; 16]);
-
     /// The digest of a block that has the chain `chain` and follows `before`. `content` is from
     /// [`MessageBlock::content_hash`](crate::block::messages::MessageBlock::content_hash).
     pub(crate) fn new(before: ChainHash, chain: ChainHash, content: blake3::Hash) -> Self {
@@ -152,16 +165,19 @@ impl ArchiveSeals {
     pub(crate) fn add(&mut self, record: ArchiveRecord) {
         match record {
             ArchiveRecord::Seal { segment, seal } => {
+                let first = self.first_ends.entry(segment).or_insert(seal.end);
+                *first = seal.end.min(*first);
                 let latest = self.segments.entry(segment).or_insert(seal);
                 if seal.end > latest.end {
                     *latest = seal;
                 }
             }
-            ArchiveRecord::Erasure { from, to } => {
-                if from == BlockDigest::ORIGINAL || self.erased.contains(&from) {
-                    self.erased.insert(to);
+            ArchiveRecord::Erasure(erasure) => {
+                self.outdated.insert(erasure.from);
+                if erasure.is_first || self.erased.contains(&erasure.from) {
+                    self.erased.insert(erasure.to);
                 } else {
-                    self.unproven.push((from, to));
+                    self.unproven.push(erasure);
                 }
             }
             ArchiveRecord::Expiry { segment } => self.expired = self.expired.max(Some(segment)),
@@ -172,8 +188,8 @@ impl ArchiveSeals {
     pub(crate) fn prove_erasures(&mut self) {
         loop {
             let unproven = std::mem::take(&mut self.unproven);
-            for &(from, to) in &unproven {
-                self.add(ArchiveRecord::Erasure { from, to });
+            for &erasure in &unproven {
+                self.add(ArchiveRecord::Erasure(erasure));
             }
             if self.unproven.len() == unproven.len() {
                 return;
@@ -185,9 +201,16 @@ impl ArchiveSeals {
         self.erased.contains(&block)
     }
 
-    /// Whether the trail may have deleted some of its records about this segment.
-    pub(crate) const fn may_have_forgotten(&self, segment: u64) -> bool {
-        segment <= self.forgotten_until
+    /// Whether the block still has messages that an erasure was about to remove. Either a crash has interrupted that
+    /// erasure, or somebody has put an old copy back.
+    pub(crate) fn is_outdated(&self, block: BlockDigest) -> bool {
+        self.outdated.contains(&block)
+    }
+
+    /// Whether the trail may have deleted the record of an erasure from the block at this position. A block behind a
+    /// seal is younger than that seal, and so are its erasures.
+    pub(crate) fn records_may_be_deleted(&self, segment: u64, at: u64) -> bool {
+        segment <= self.trail_deleted_until && Some(&at) < self.first_ends.get(&segment)
     }
 }
 
@@ -197,7 +220,7 @@ impl Sealer {
     /// The recorder, if there is one, and the thread if this call has opened the trail.
     pub(crate) fn open(&self) -> io::Result<(Self, Option<TrailThread>)> {
         match self {
-            Self::Closed(open) => open().map(|(trail, thread)| (trail.sealer(), Some(thread))),
+            Self::OnDemand(open) => open().map(|(trail, thread)| (trail.sealer(), Some(thread))),
             Self::Off | Self::Running(_) => Ok((self.clone(), None)),
         }
     }

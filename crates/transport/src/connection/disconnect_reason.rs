@@ -219,7 +219,7 @@ const fn remedy(code: ReasonCode) -> &'static str {
              two-way route, try bridge_bit: false"
         }
         0x85 => "; the broker does not accept this client_id",
-        0x86 | 0x87 => "; are user name and password right, and may this client connect?",
+        0x86 | 0x87 => "; is the login right, and may this client connect?",
         0x8C => "; the broker does not know this authentication_method",
         _ => "",
     }

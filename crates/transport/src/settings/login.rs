@@ -34,9 +34,13 @@ pub(super) struct LoginSection {
 }
 
 impl LoginSection {
-    /// Checks the fields. `config` has all other settings of the session.
-    pub(super) fn check(self, section: &Cursor<'_>, config: &SessionConfig) -> MqttLogin {
+    /// Checks what does not depend on other settings of the session.
+    pub(super) fn check_alone(&self, section: &Cursor<'_>) {
         self.login.check(section);
+    }
+
+    /// Checks the rest. `config` has all other settings of the session.
+    pub(super) fn check(self, section: &Cursor<'_>, config: &SessionConfig) -> MqttLogin {
         let mut login = MqttLogin {
             username: self.login.username().map(str::to_owned),
             secret: self.token.secret(&self.login),

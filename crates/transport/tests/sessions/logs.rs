@@ -218,7 +218,7 @@ async fn a_broker_that_closes_before_it_answers_and_one_that_refuses_are_told_wi
         "{text}"
     );
     assert!(
-        text.contains("not_authorized; are user name and password right"),
+        text.contains("not_authorized; is the login right"),
         "{text}"
     );
     assert!(!text.contains("Mqtt state"), "{text}");

@@ -208,7 +208,7 @@ fn render(report: &VerifyReport, found: Option<bool>) -> Text {
 }
 
 fn render_archive(out: &mut Text, archive: &ArchiveReport) {
-    let erased = match archive.erased {
+    let erased = match archive.erased_blocks {
         0 => String::new(),
         count => format!("; a recorded delete has erased messages from {count} of them"),
     };
@@ -218,12 +218,13 @@ fn render_archive(out: &mut Text, archive: &ArchiveReport) {
     ));
     if let Some((from, to)) = archive.unverified_span {
         out.line(format!(
-            "unverified: {} of the archive, with messages from {from} to {to}. The trail has no record of a block from \
-             version 0.2.0, from just before a crash, or from before its own beginning; a running bridge records its newest blocks within a minute",
+            "unverified: {} of the archive, with messages from {from} to {to}. Blocks are unverified if a version before 0.3.0 wrote them, \
+             if they are older than the trail or its key, or if the bridge crashed before it recorded them or erased from them. \
+             The newest blocks of a running bridge may have no record yet",
             format::count(archive.unverified, "block")
         ));
     }
-    if let Some(until) = archive.deleted_until {
+    if let Some(until) = archive.newest_deleted {
         out.line(format!(
             "the retention has deleted the files of the archive that began up to {until}"
         ));
@@ -308,13 +309,14 @@ fn to_json(report: &VerifyReport, found: Option<bool>, unchecked: &[PathBuf]) ->
         "chains": chains.collect::<Vec<_>>(),
         "signed_since": report.signed_since.map(|at| at.to_string()),
         "unchecked_offline_files": unchecked.len(),
+        "covers_archive": report.covers_archive,
         "archive": report.archive.as_ref().map(|archive| json!({
             "verified_blocks": archive.verified,
-            "erased_blocks": archive.erased,
+            "erased_blocks": archive.erased_blocks,
             "unverified_blocks": archive.unverified,
             "unverified_from": archive.unverified_span.map(|(from, _)| from.to_string()),
             "unverified_to": archive.unverified_span.map(|(_, to)| to.to_string()),
-            "deleted_until": archive.deleted_until.map(|at| at.to_string()),
+            "newest_deleted": archive.newest_deleted.map(|at| at.to_string()),
         })),
         "problems": problems,
     })

@@ -76,10 +76,18 @@ async fn a_swapped_archive_fails_the_check_and_is_resent_only_with_a_confirmatio
         &["deleted, and not by the retention", "unverified: "],
     );
 
+    let aside = env.installation.data_dir().join("aside");
+    fs::rename(archive(&env), &aside).unwrap();
+    assert_eq!(verify(&env).await.code, 1, "without any archive");
+    fs::rename(aside, archive(&env)).unwrap();
+
     env.start_again().await;
     let refused = env.ask(RESEND).await;
     assert_ne!(refused.code, 0);
-    assert_says(&refused.all(), &["nothing was sent", "--unverified"]);
+    assert_says(
+        &refused.all(),
+        &["nothing was sent", "may be forged", "--unverified"],
+    );
     assert_eq!(env.ledger().await.delivered, 0);
     let confirmed = env.ask(&format!("{RESEND} --unverified")).await;
     assert_says(

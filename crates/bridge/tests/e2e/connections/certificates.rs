@@ -250,6 +250,8 @@ async fn a_revoked_server_is_refused_wherever_its_list_is_and_a_foreign_list_pro
         "both.pem",
         &(folder.read("ca.pem") + &folder.read("ca.crl")),
     );
+    let [pem, der] = ["ca.pem", "der.crl"].map(|it| fs::read(folder.0.path().join(it)).unwrap());
+    fs::write(folder.0.path().join("mixed.pem"), [pem, der].concat()).unwrap();
     // This authority has the same name.
     other.revoke(&[]);
     folder.write("forged.crl", &other.read("ca.crl"));
@@ -264,6 +266,7 @@ async fn a_revoked_server_is_refused_wherever_its_list_is_and_a_foreign_list_pro
     folder.try_server("good", &lists.map(|tls| (tls, ""))).await;
     let cases = [
         (CA, ""),
+        ("ca_file: mixed.pem", "both PEM and binary"),
         ("ca_file: ca.pem, crl_file: forged.crl", "crl_file"),
         (
             "ca_file: ca.pem, crl_file: ca.pem",
@@ -296,27 +299,24 @@ async fn a_file_is_read_as_openssl_reads_it_or_the_error_has_a_command_that_conv
     ] {
         folder.openssl(command);
     }
-    let connects = |[ca, own, key]: [&str; 3], refusal| {
+    let connects = |[ca, own, key]: [&str; 3], refusal: &str| {
         let tls = format!("ca_file: {ca}, certificate_file: {own}, key_file: {key}");
         folder.assert_connects(broker.mutual_tls_port(), &tls, refusal)
     };
     connects(["edited.pem", "joined.pem", "joined.pem"], "");
     connects(["ca.pem", "client.pem", "sec1.key"], "");
-    for (place, file, converted) in [
-        (0, "ca.der", "new.pem"),
-        (0, "trusted.pem", "new.pem"),
-        (0, "ca.p7b", "new.pem"),
-        (0, "der.p7b", "new.pem"),
-        (1, "client.p12", "new.pem"),
-        (2, "key.der", "new.key"),
+    for (place, file) in [
+        (0, "ca.der"),
+        (0, "trusted.pem"),
+        (0, "ca.p7b"),
+        (0, "der.p7b"),
+        (1, "client.p12"),
+        (2, "key.der"),
     ] {
         let mut files = ["ca.pem", "client.pem", "client.key"];
         files[place] = file;
         let said = connects(files, "converts it");
-        let command = said
-            .split('`')
-            .find(|it| it.starts_with("openssl "))
-            .unwrap();
+        let command = said.split('`').find(|it| it.contains("openssl ")).unwrap();
         let command = command.replace("-nodes", "-nodes -passin pass:");
         let mut shell = Command::new("sh");
         shell
@@ -326,7 +326,8 @@ async fn a_file_is_read_as_openssl_reads_it_or_the_error_has_a_command_that_conv
             shell.current_dir(&folder.0).status().unwrap().success(),
             "{command}"
         );
-        files[place] = converted;
+        let converted = format!("{file}.pem");
+        files[place] = &converted;
         connects(files, "");
     }
     let whole = folder.read("ca.pem");
@@ -390,18 +391,9 @@ routes:
             // Such a list is due only in its last hour.
             continue;
         }
-        wait_for(&format!("{field} has a condition"), TIMEOUT, async || {
-            let status = bridge
-                .command_with_file("status --json")
-                .output()
-                .await
-                .unwrap();
-            let status = String::from_utf8(status.stdout).unwrap();
-            status
-                .contains(&format!("{field} expires soon"))
-                .then_some(())
-        })
-        .await;
+        bridge
+            .until_logged(&format!("{field} expires soon"), 1)
+            .await;
     }
     let post = async |client: &str| {
         let mut curl = tokio::process::Command::new(bridge_testkit::require_program("curl"));
@@ -423,4 +415,39 @@ routes:
         async || (post("own").await == "000").then_some(()),
     )
     .await;
+    bridge
+        .until_logged("session web cannot use one of its files", 1)
+        .await;
+}
+
+#[tokio::test]
+async fn only_the_part_of_a_split_list_that_a_certificate_names_covers_it() {
+    let folder = Folder::new();
+    folder.issue(
+        "server",
+        P256,
+        "localhost",
+        "ca",
+        "crlDistributionPoints=URI:http://ca/1.crl",
+    );
+    folder.revoke(&[]);
+    let point = |name| {
+        format!(
+            "[{name}]\nissuingDistributionPoint = critical, @at_{name}\n[at_{name}]\nfullname = URI:http://ca/{name}.crl\n"
+        )
+    };
+    let delta = "[delta]\n2.5.29.27 = critical, ASN1:INTEGER:1\n";
+    folder.write(
+        "ca.conf",
+        &(folder.read("ca.conf") + &point("1") + &point("2") + delta),
+    );
+    for name in ["1", "2", "delta"] {
+        folder.openssl(&format!("ca -config ca.conf -cert ca.pem -keyfile ca.key -gencrl -crldays 3 -crlexts {name} -out {name}.crl"));
+    }
+    let cases = [
+        ("ca_file: ca.pem, crl_file: 1.crl", ""),
+        ("ca_file: ca.pem, crl_file: 2.crl", "crl_file"),
+        ("ca_file: ca.pem, crl_file: delta.crl", "crl_file"),
+    ];
+    folder.try_server("server", &cases).await;
 }

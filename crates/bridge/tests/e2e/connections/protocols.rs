@@ -335,7 +335,7 @@ async fn a_certificate_is_renewed_one_file_after_the_other_and_nothing_is_lost()
     collector.until(500, TIMEOUT).await;
     // Replace the two files one after the other, as programs that renew certificates do.
     std::fs::copy(&new.certificate, &files.certificate).unwrap();
-    bridge.until_logged("session_keys_not_renewed", 1).await;
+    bridge.until_logged("cannot use one of its files", 1).await;
     std::fs::copy(&new.key, &files.key).unwrap();
     bridge.until_logged("session_keys_renewed", 1).await;
     wait_for("the new certificate is in use", TIMEOUT, async || {

@@ -15,8 +15,8 @@ async fn a_new_token_is_sent_on_the_open_connection_and_a_refused_one_falls_back
     let source = Mosquitto::start().await;
     let destination = Mosquitto::builder().taking_tokens().start().await;
     let config = TestConfig::between(source.url(), destination.url());
-    let builder = Bridge::builder(&config.cloud(METHOD).cloud("token_file: token"));
-    let file = builder.installation.config_path().with_file_name("token");
+    let builder = Bridge::builder(&config.cloud(METHOD).cloud("token_file: jwt"));
+    let file = builder.installation.config_path().with_file_name("jwt");
     fs::write(&file, unsigned_token("bridge", 600)).unwrap();
     let builder = builder
         .with_admin()
@@ -52,7 +52,7 @@ async fn a_method_that_the_broker_does_not_know_is_named() {
         .cloud("token: a");
     let builder = Bridge::builder(&config).with_admin();
     let bridge = builder.process(|it| it.ready_path("/livez")).start().await;
-    bridge.until_status("0x8C").await;
+    bridge.until_status("bad_authentication_method").await;
 }
 
 #[tokio::test]
@@ -227,4 +227,22 @@ routes:
         // Each JWT begins with these letters.
         assert!(!shown.contains("eyJ") && !shown.contains(TokenServer::SECRET));
     }
+}
+
+#[tokio::test]
+async fn the_same_token_again_needs_no_new_connection() {
+    let issuer = bridge_testkit::systems::HttpApp::start().await;
+    let mut lifetimes = [r#""8.0""#, "600"].into_iter();
+    issuer.answer(move |_, _| {
+        let lifetime = lifetimes.next().unwrap_or("600");
+        format!("200 OK\n\n{{\"access_token\":\"same\",\"expires_in\":{lifetime}}}")
+    });
+    let (source, destination) = tokio::join!(Mosquitto::start(), Mosquitto::start());
+    let url = format!("token_url: 'http://127.0.0.1:{}'", issuer.port());
+    let oauth2 = format!("oauth2: {{ {url}, client_id: me, client_secret: pw }}");
+    let config = TestConfig::between(source.url(), destination.url());
+    let bridge = Bridge::start(&config.plant("username: me").plant(oauth2)).await;
+    eventually("the token is renewed", || issuer.accepted().len() == 2).await;
+    cross(&source, &mut subscriber(destination.port()).await).await;
+    assert_eq!(bridge.logged("session_keys_renewed"), 0);
 }

@@ -765,3 +765,33 @@ async fn i34_many_calls_of_the_api_at_once_stay_within_the_budget() {
     let peak = measured.env.peak_memory_mib();
     assert!(peak < 64, "{peak} MiB");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i34_clients_that_do_not_read_get_few_exports_and_hold_up_no_other_call() {
+    use tokio::io::AsyncWriteExt as _;
+    let builder = Fixture::builder(|config| config.binding(crate::fixture::SHORT_DEFERRAL));
+    let env = builder.with_admin().start_denying().await;
+    env.publish((0..12).map(|n| numbered(&format!("bad/{n}"), n, MIB)))
+        .await;
+    env.until("all are dead letters", |it| it.dead_letters == 12)
+        .await;
+    let mut stalled = Vec::new();
+    for (path, times) in [("dead-letters/export", 1), ("openapi.json", 100)].repeat(6) {
+        let token = crate::fixture::TOKEN;
+        let request = format!(
+            "GET /api/v1/{path} HTTP/1.1\r\nhost: a\r\nauthorization: Bearer {token}\r\n\r\n"
+        );
+        let stream = tokio::net::TcpStream::connect(("127.0.0.1", env.admin().0));
+        let mut stream = BufReader::new(stream.await.unwrap());
+        stream
+            .write_all(request.repeat(times).as_bytes())
+            .await
+            .unwrap();
+        let mut status = String::new();
+        stream.read_line(&mut status).await.unwrap();
+        stalled.push((stream, status));
+    }
+    let refused = stalled.iter().filter(|(_, status)| !status.contains("200"));
+    assert_eq!(refused.count(), 2);
+    env.admin().get("/bindings").await;
+}

@@ -9,7 +9,7 @@ use bridge_core::{BindingKey, MessageId, OriginalRef, RedriveOrigin, StoredMessa
 use bridge_runtime::{ReplayPolicy, ResendTrial, RouteSpec, StepFailure, StepResult};
 use bridge_trail::{
     ArchiveQuery, ArchiveReport, ArchiveScan, ArchiveSnapshot, ArchivedMessage, GapCause,
-    ReceiveKind, TrailGap, TrailPosition,
+    IntegrityError, IntegrityErrorKind, ReceiveKind, TrailGap, TrailPosition,
 };
 use tokio::sync::mpsc;
 
@@ -86,8 +86,8 @@ pub(super) struct OriginalReader {
     pub(super) query: ArchiveQuery,
     /// The blocks to read. The trail has its records of them.
     pub(super) written: ArchiveSnapshot,
-    /// See [`Resend::unverified`](super::Resend::unverified).
-    pub(super) unverified: bool,
+    /// See [`Resend::allows_unverified`](super::Resend::allows_unverified).
+    pub(super) allows_unverified: bool,
     /// When the job was started. It reads no later message.
     pub(super) started: Timestamp,
     /// The only originals that are wanted. Each is removed when it is found.
@@ -282,15 +282,18 @@ impl OriginalReader {
     ) -> Result<ArchiveScan<'a>, ControlError> {
         let trail = &shared.runtime.trail;
         let is_allowed = |report: &ArchiveReport| {
-            self.unverified || (!trail.is_signed() && report.problems.is_empty())
+            // A block with a wrong checksum is the work of the disk, not of a forger.
+            let is_damage = |it: &IntegrityError| it.kind == IntegrityErrorKind::Changed;
+            self.allows_unverified || (!trail.is_signed() && report.problems.iter().all(is_damage))
         };
-        let scan = (trail.archive()).checked_scan((self.written.clone(), query), trail, is_allowed);
+        let scan = (trail.archive()).checked_scan(self.written.clone(), query, trail, is_allowed);
         let (scan, report) = scan.map_err(|error| ControlError::Archive(error.to_string()))?;
         match report.unverified_span {
             Some((from, to)) if !is_allowed(&report) => {
-                return Err(ControlError::Unverified { from, to });
+                let change = report.problems.first().map(ToString::to_string);
+                return Err(ControlError::Unverified { from, to, change });
             }
-            Some((from, to)) if self.unverified => batch.notes.push(format!(
+            Some((from, to)) if self.allows_unverified => batch.notes.push(format!(
                 "the archived messages from {from} to {to} are unverified, and are read as requested"
             )),
             _ => {}

@@ -150,7 +150,7 @@ impl ResendWorker {
             filter: resend.filter,
             query,
             written,
-            unverified: resend.unverified,
+            allows_unverified: resend.allows_unverified,
             started,
             wanted,
         };

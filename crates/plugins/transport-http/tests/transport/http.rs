@@ -493,3 +493,49 @@ async fn an_expired_certificate_of_a_source_is_explained_and_a_renewed_one_is_us
     own.replace_key_with(&renewed);
     far.until(|ledger| ledger.delivered == 1).await;
 }
+
+#[tokio::test]
+async fn a_new_secret_that_is_refused_with_400_falls_back_and_a_bad_message_is_still_refused() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("token");
+    std::fs::write(&file, "old").unwrap();
+    let (app, site) = to_app(&format!("token_file: {}", file.display()), "").await;
+    app.answer(|head, body| {
+        let is_good = head.header("authorization") == Some("Bearer old") && body != "bad";
+        if is_good { "200 OK" } else { "400 Bad Request" }.to_owned()
+    });
+    let mut rounds = 0;
+    while !site.bridge.output().contains("credentials_not_renewed") {
+        site.publish(["bad", "good"].map(|it| RawPublish::new("t", it)))
+            .await;
+        rounds += 1;
+        let ledger = site
+            .until(|it| it.delivered + it.dead_letters == 2 * rounds)
+            .await;
+        assert_eq!(ledger.delivered, rounds);
+        if rounds == 1 {
+            std::fs::write(&file, "new").unwrap();
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_token_server_that_repeats_the_request_shows_no_secret() {
+    let issuer = HttpApp::start().await;
+    issuer.answer(|head, _| {
+        format!(
+            "401 No\n\n{{\"error\":\"bad: {}\"}}",
+            head.header("authorization").unwrap()
+        )
+    });
+    let session = format!(
+        "url: 'http://127.0.0.1:1', oauth2: {{ token_url: 'http://127.0.0.1:{}', client_id: me, client_secret: pw }}",
+        issuer.port()
+    );
+    let site = ConformanceSetup::sending(executable(), &session, "").await;
+    wait_until("it is logged", TIMEOUT, || {
+        site.bridge.output().contains("HTTP 401")
+    })
+    .await;
+    assert!(!site.bridge.output().contains("bWU6cHc"));
+}

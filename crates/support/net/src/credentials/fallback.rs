@@ -15,7 +15,7 @@ use crate::keys::{KeyPair, Secret};
 const RETRY_DELAY: (Duration, Duration) = (Duration::from_secs(5), Duration::from_mins(5));
 
 /// A password or a token.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone)]
 pub(super) struct TimedSecret {
     pub(super) value: Secret,
     /// `None` if the lifetime is not known.
@@ -46,6 +46,13 @@ struct RefusedCredentials {
     retry_at: Instant,
 }
 
+/// Some token servers return the same token again, with what is left of its lifetime. That needs no new login.
+impl PartialEq for TimedSecret {
+    fn eq(&self, other: &Self) -> bool {
+        self.value == other.value
+    }
+}
+
 impl Fallback {
     /// All combinations of the `newest` parts and of those that worked last, in the order in which to try them.
     /// A part that `newest` lacks was removed from the configuration, and does not come back.
@@ -54,8 +61,7 @@ impl Fallback {
         let Some(worked) = &self.worked else {
             return all;
         };
-        let is_valid = |secret: &&TimedSecret| secret.expires_at.is_none_or(|end| now < end);
-        let secret = worked.secret.as_ref().filter(is_valid);
+        let secret = self.valid_secret(now);
         add_combinations(&mut all, worked.certificate.as_ref(), |it| {
             &mut it.certificate
         });
@@ -67,6 +73,12 @@ impl Fallback {
             all.rotate_right(1);
         }
         all
+    }
+
+    /// The secret that worked last, unless it has expired.
+    pub(super) fn valid_secret(&self, now: Instant) -> Option<&TimedSecret> {
+        let secret = self.worked.as_ref()?.secret.as_ref();
+        secret.filter(|secret| secret.expires_at.is_none_or(|end| now < end))
     }
 
     /// Whether `newest` should be tried although a connection with other credentials works.

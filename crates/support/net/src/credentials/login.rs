@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tokio_rustls::rustls::ClientConfig;
 
-use super::fallback::{Fallback, Presented};
+use super::fallback::{Fallback, Presented, TimedSecret};
 use super::files::LoadedFiles;
 use super::oauth2::TokenCache;
 use super::{CredentialSource, Credentials, LoginError, RenewalFault, SecretSource};
@@ -143,24 +143,35 @@ impl Login {
     /// If a file has never been usable, if the trusted certificates are not usable, or if there is no valid token.
     pub fn attempts(&self) -> BoxFuture<'_, Result<LoginAttempts, KeyError>> {
         Box::pin(async {
+            let token = match &self.0.tokens {
+                // After a reload, the secret of the earlier settings may still work.
+                Some(tokens) => Some(tokens.get().await.or_else(|error| {
+                    let worked = self
+                        .0
+                        .state
+                        .lock()
+                        .fallback
+                        .valid_secret(Instant::now())
+                        .cloned();
+                    worked.ok_or(error)
+                })?),
+                None => None,
+            };
             if !self.is_ready() {
                 self.reload().await;
             }
-            let token = match &self.0.tokens {
-                Some(tokens) => Some(tokens.get().await?),
-                None => None,
-            };
             let mut state = self.0.state.lock();
             let files = &state.files;
             if let Some(error) = files.error.clone().filter(|_| files.is_incomplete) {
                 return Err(error);
             }
-            let mut newest = files.presented.clone();
-            newest.secret = token.or(newest.secret);
+            let newest = state.newest(token);
             let order = state.fallback.order(&newest, Instant::now());
             let is_in_use = |own: &Option<KeyPair>| order.iter().any(|it| it.certificate == *own);
             state.configs.retain(|(own, _)| is_in_use(own));
-            let mut rest: VecDeque<_> = order.into_iter().map(|it| state.complete(it)).collect();
+            let complete = |presented| state.complete(self.source(), presented);
+            let mut rest: VecDeque<_> =
+                order.into_iter().map(complete).collect::<Result<_, _>>()?;
             let missing = || KeyError::Defect("there are no credentials to try".to_owned());
             Ok(LoginAttempts {
                 login: self.clone(),
@@ -190,7 +201,8 @@ impl Login {
         credentials: &Credentials,
     ) -> Result<Arc<Credentials>, KeyError> {
         self.current().await?;
-        Ok(self.0.state.lock().complete(credentials.presented.clone()))
+        let presented = credentials.presented.clone();
+        self.0.state.lock().complete(self.source(), presented)
     }
 
     /// Completes when other credentials than those `in_use` should be tried.
@@ -206,6 +218,12 @@ impl Login {
                 return attempts.current;
             }
         }
+    }
+
+    /// Whether a part of these credentials is new, and its predecessor can be tried in its place.
+    pub fn has_fallback_for(&self, credentials: &Credentials) -> bool {
+        let fallback = &self.0.state.lock().fallback;
+        fallback.order(&credentials.presented, Instant::now()).len() > 1
     }
 
     /// Records that the server has accepted these credentials.
@@ -273,8 +291,7 @@ impl Login {
             .map_or_else(Vec::new, TokenCache::faults);
         let token = self.0.tokens.as_ref().and_then(TokenCache::latest);
         let state = self.0.state.lock();
-        let mut newest = state.files.presented.clone();
-        newest.secret = token.or(newest.secret);
+        let newest = state.newest(token);
         faults.extend(state.files.error.clone().map(RenewalFault::UnusableFile));
         faults.extend(state.fallback.fault(&newest));
         faults
@@ -347,8 +364,18 @@ impl fmt::Debug for Login {
 }
 
 impl LoginState {
+    fn newest(&self, token: Option<TimedSecret>) -> Presented {
+        let mut newest = self.files.presented.clone();
+        newest.secret = token.or(newest.secret);
+        newest
+    }
+
     /// Adds the certificates that are trusted now. Only what the bridge presents can be old.
-    fn complete(&mut self, presented: Presented) -> Arc<Credentials> {
+    fn complete(
+        &mut self,
+        source: &CredentialSource,
+        presented: Presented,
+    ) -> Result<Arc<Credentials>, KeyError> {
         let own = &presented.certificate;
         let known = self.configs.iter().find(|(known, _)| known == own);
         let tls = known.map(|(_, config)| config.clone()).or_else(|| {
@@ -356,11 +383,15 @@ impl LoginState {
             self.configs.push((own.clone(), config.clone()));
             Some(config)
         });
-        Arc::new(Credentials {
+        // Without this, a library would connect without TLS.
+        if tls.is_none() && source.tls.is_some() {
+            return Err(self.files.error.clone().unwrap_or(KeyError::TrustNotRead));
+        }
+        Ok(Arc::new(Credentials {
             presented,
             tls,
             trust_version: self.files.trust_version,
-        })
+        }))
     }
 }
 

@@ -17,6 +17,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 use tokio::time::{Instant, timeout};
 use tokio_util::task::AbortOnDropHandle;
+use tracing::warn;
 
 use super::fallback::{TimedSecret, doubled};
 use super::login::{CHECK_INTERVAL, RECHECK_DELAY};
@@ -26,8 +27,10 @@ use crate::http::{HttpConnection, HttpError, read_body};
 use crate::keys::{KeyError, Password, Secret};
 use crate::url::HttpUrl;
 
-/// The lifetime of a token if its server names none, and the longest one that is believed.
-const LIFETIME: (Duration, Duration) = (Duration::from_hours(1), Duration::from_hours(24));
+/// The lifetime of a token if its server names none.
+const DEFAULT_LIFETIME: Duration = Duration::from_hours(1);
+/// The longest lifetime that is believed.
+const MAX_LIFETIME: Duration = Duration::from_hours(24);
 /// A token is not used in the last tenth of its lifetime, or for this time if that is shorter. A request needs
 /// time to arrive, and the clocks of two servers differ.
 const EXPIRY_MARGIN: Duration = Duration::from_secs(30);
@@ -104,14 +107,16 @@ struct TokenTransport<'a> {
 enum TokenError {
     #[error(transparent)]
     Keys(#[from] KeyError),
-    #[error("{}", .0.with_remedy().replace("tls.", "oauth2.tls."))]
+    #[error("{}", .0.with_remedy().replace(" tls.", " oauth2.tls.").replace("`tls.", "`oauth2.tls."))]
     Dial(DialError),
     #[error(transparent)]
     Http(HttpError),
     #[error("no answer within {REQUEST_TIMEOUT:?}")]
     Timeout,
     #[error("HTTP {0}: “{1:.100}”")]
-    Answer(StatusCode, String),
+    Refused(StatusCode, String),
+    #[error("HTTP {0}, and {1}; check `token_url`")]
+    Unusable(StatusCode, &'static str),
     #[error("the URL is not valid: {0}")]
     Url(String),
 }
@@ -162,7 +167,10 @@ impl TokenCache {
         let state = self.state.lock();
         state.valid_token().ok_or_else(|| match &state.failure {
             Some((error, _)) => error.clone(),
-            None => no_token(&self.client, "the token has expired on its way"),
+            None => no_token(
+                &self.client,
+                "the token expired before the response arrived",
+            ),
         })
     }
 
@@ -258,6 +266,9 @@ impl TokenState {
             Err(error) => {
                 let earlier = self.failure.as_ref();
                 let count = earlier.map_or(0, |(_, count)| count.saturating_add(1));
+                if count == 0 {
+                    warn!(event = "credential_renewal_failed", %error, "cannot get a new token; retrying");
+                }
                 self.failure = Some((error, count));
                 self.renew_at = now + doubled(RETRY_DELAY, count);
             }
@@ -302,18 +313,24 @@ async fn request_token(
     };
     let answer = request.request_async(&transport).await;
     let status = transport.status.into_inner().unwrap_or_default();
-    let unusable = |why: &str| TokenError::Answer(status, why.to_owned());
+    let unusable = |why| TokenError::Unusable(status, why);
     let answer = answer.map_err(|error| match error {
         RequestTokenError::Request(error) => error,
-        RequestTokenError::ServerResponse(response) => unusable(&bridge_core::secrets::mask(
-            response.error().as_ref(),
-            [secret].into_iter(),
-        )),
+        RequestTokenError::ServerResponse(response) => {
+            // Any other text may repeat the request, with the secret in some encoding.
+            let code: &str = response.error().as_ref();
+            let is_code = code.bytes().all(|it| it.is_ascii_lowercase() || it == b'_');
+            let code = if is_code { code } else { "•••" };
+            TokenError::Refused(
+                status,
+                bridge_core::secrets::mask(code, [secret].into_iter()),
+            )
+        }
         RequestTokenError::Parse(..) | RequestTokenError::Other(_) => {
-            unusable("the answer has no `access_token`")
+            unusable("the response has no `access_token`")
         }
     })?;
-    let lifetime = answer.expires_in().unwrap_or(LIFETIME.0);
+    let lifetime = answer.expires_in().unwrap_or(DEFAULT_LIFETIME);
     let token = answer.access_token().secret();
     // RFC 6749 §A.12.
     if token.is_empty() || !token.bytes().all(|byte| (0x20..0x7F).contains(&byte)) {
@@ -321,7 +338,7 @@ async fn request_token(
             "the token is empty, or has a character that is not allowed",
         ));
     }
-    let lifetime = lifetime.clamp(Duration::from_secs(1), LIFETIME.1);
+    let lifetime = lifetime.clamp(Duration::from_secs(1), MAX_LIFETIME);
     Ok((Secret::new(token.clone()), lifetime))
 }
 
@@ -359,14 +376,13 @@ impl<'c> AsyncHttpClient<'c> for TokenTransport<'_> {
 /// no type.
 fn standard_form(body: &[u8]) -> Option<Vec<u8>> {
     let mut fields: Map<String, Value> = serde_json::from_slice(body).ok()?;
-    let lifetime = fields.get("expires_in").and_then(|value| match value {
+    let seconds = fields.get("expires_in").and_then(|value| match value {
         Value::String(text) => text.parse().ok(),
-        number => Some(
-            Duration::try_from_secs_f64(number.as_f64()?)
-                .ok()?
-                .as_secs(),
-        ),
+        number => number.as_f64(),
     });
+    let lifetime = seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
+    // Some servers send 0 for a token that does not expire.
+    let lifetime = lifetime.filter(|it| !it.is_zero()).map(|it| it.as_secs());
     fields.retain(|name, _| name == "access_token" || name == "error");
     fields.insert("expires_in".to_owned(), lifetime.into());
     fields.insert("token_type".to_owned(), "bearer".into());
@@ -384,6 +400,6 @@ impl From<HttpError> for TokenError {
 
 impl LoginError for TokenError {
     fn may_be_refusal(&self) -> bool {
-        !matches!(self, Self::Answer(status, _) if status.is_server_error())
+        !matches!(self, Self::Refused(status, _) | Self::Unusable(status, _) if status.is_server_error())
     }
 }

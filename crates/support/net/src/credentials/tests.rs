@@ -288,3 +288,25 @@ async fn what_was_read_is_not_shown() {
     );
     assert!(!format!("{contents:?} {attempts:?}").contains("hunter2"));
 }
+
+#[tokio::test]
+async fn a_password_stays_in_use_after_a_reload_to_a_token_server_that_is_away() {
+    let (_folder, _, earlier) = with_file("old");
+    log_in(&earlier, "old").await.1.unwrap();
+    let away = bridge_testkit::PortLease::take();
+    let client = OAuth2Client {
+        url: crate::url::HttpUrl::parse(&format!("http://127.0.0.1:{}", away.port())).unwrap(),
+        id: "me".to_owned(),
+        secret: Password::Text(Secret::new("secret".to_owned())),
+        authentication: ClientAuthentication::Basic,
+        scope: None,
+        audience: None,
+    };
+    let source = CredentialSource {
+        secret: Some(SecretSource::OAuth2(Box::new(client))),
+        ..CredentialSource::default()
+    };
+    let login = Login::after(source, Some(&earlier));
+    log_in(&login, "old").await.1.unwrap();
+    assert!(matches!(login.faults()[..], [RenewalFault::NoToken(_)]));
+}

@@ -27,9 +27,11 @@ pub enum PemError {
     #[error("is {0}, not PEM; `{1}` converts it")]
     Format(&'static str, &'static str),
     #[error(
-        "contains an encrypted private key; `openssl pkey -in FILE -out new.key` removes its passphrase"
+        "contains an encrypted private key; `openssl pkey -in FILE -out FILE.pem` removes its passphrase"
     )]
     Encrypted,
+    #[error("contains both PEM and binary data; convert each part to PEM before you join them")]
+    Mixed,
     #[error("contains a block that is cut off or damaged")]
     Damaged,
     #[error(
@@ -49,7 +51,14 @@ pub enum PemError {
 impl PemError {
     /// The message, with the name of the `file` in its command.
     pub fn about(&self, file: impl std::fmt::Display) -> String {
-        self.to_string().replace("FILE", &file.to_string())
+        let mut name = file.to_string();
+        if !name
+            .chars()
+            .all(|it| it.is_alphanumeric() || "/._-".contains(it))
+        {
+            name = format!("'{}'", name.replace('\'', r"'\''"));
+        }
+        self.to_string().replace("FILE", &name)
     }
 }
 
@@ -73,6 +82,9 @@ impl PemFile {
             file.revocations.extend(RevocationList::parse(bytes));
             let other = binary_format(bytes).filter(|_| file.revocations.is_empty());
             return other.map_or(Ok(file), Err);
+        }
+        if bytes.iter().any(|byte| *byte < b'\t') {
+            return Err(PemError::Mixed);
         }
         if let Some(error) = file.labels.iter().find_map(|label| foreign_block(label)) {
             return Err(error);
@@ -130,11 +142,11 @@ fn foreign_block(label: &str) -> Option<PemError> {
         "ENCRYPTED PRIVATE KEY" => PemError::Encrypted,
         "TRUSTED CERTIFICATE" | "X509 CERTIFICATE" => PemError::Format(
             "in a form of OpenSSL",
-            "openssl crl2pkcs7 -nocrl -certfile FILE | openssl pkcs7 -print_certs -out new.pem",
+            "openssl crl2pkcs7 -nocrl -certfile FILE | openssl pkcs7 -print_certs -out FILE.pem",
         ),
         "PKCS7" => PemError::Format(
             "PKCS #7",
-            "openssl pkcs7 -in FILE -print_certs -out new.pem",
+            "openssl pkcs7 -in FILE -print_certs -out FILE.pem",
         ),
         _ => return None,
     })
@@ -145,27 +157,28 @@ fn binary_format(bytes: &[u8]) -> Option<PemError> {
     let head = bytes.get(..20).unwrap_or(bytes);
     let (name, command) = match bytes {
         [0xFF, 0xFE, ..] | [0xFE, 0xFF, ..] => {
-            ("UTF-16", "iconv -f utf-16 -t ascii FILE > new.pem")
+            ("UTF-16", "iconv -f utf-16 -t ascii FILE > FILE.pem")
         }
         [0xFE, 0xED, 0xFE, 0xED, ..] => (
             "a Java key store",
-            "keytool -importkeystore -srckeystore FILE -destkeystore new.p12 && openssl pkcs12 -in new.p12 -nodes -out new.pem",
+            "(umask 077; keytool -importkeystore -srckeystore FILE -destkeystore FILE.p12 && openssl pkcs12 -in FILE.p12 -nodes -out FILE.pem)",
         ),
         _ if Certificate::from_der(bytes).is_ok() => (
             "a certificate in DER",
-            "openssl x509 -inform der -in FILE -out new.pem",
+            "openssl x509 -inform der -in FILE -out FILE.pem",
         ),
         // The version of PKCS #12 is 3 (RFC 7292 §4).
-        [0x30, 0x82, _, _, 2, 1, 3, ..] | [0x30, 0x80, 2, 1, 3, ..] => {
-            ("PKCS #12", "openssl pkcs12 -in FILE -nodes -out new.pem")
-        }
+        [0x30, 0x82, _, _, 2, 1, 3, ..] | [0x30, 0x80, 2, 1, 3, ..] => (
+            "PKCS #12",
+            "(umask 077; openssl pkcs12 -in FILE -nodes -out FILE.pem)",
+        ),
         _ if head.windows(SIGNED_DATA.len()).any(|it| it == SIGNED_DATA) => (
             "PKCS #7",
-            "openssl pkcs7 -inform der -in FILE -print_certs -out new.pem",
+            "openssl pkcs7 -inform der -in FILE -print_certs -out FILE.pem",
         ),
         _ if PrivateKeyDer::try_from(bytes).is_ok() => (
             "a private key in DER",
-            "openssl pkey -inform der -in FILE -out new.key",
+            "openssl pkey -inform der -in FILE -out FILE.pem",
         ),
         _ => return None,
     };

@@ -18,6 +18,11 @@ const INTEGER: u8 = 0x02;
 const SEQUENCE: u8 = 0x30;
 /// The tag of the version of a certificate.
 const VERSION: u8 = 0xA0;
+/// The tag of the extensions of a list, and of the name of a distribution point.
+const FIRST_OPTION: u8 = 0xA0;
+/// The object identifiers of two extensions, with their tags and lengths (RFC 5280 §5.2.4 and §5.2.5).
+const DELTA_INDICATOR: &[u8] = &[6, 3, 0x55, 0x1D, 27];
+const DISTRIBUTION_POINT: &[u8] = &[6, 3, 0x55, 0x1D, 28];
 
 /// The list of one authority.
 #[derive(Debug, Clone)]
@@ -25,6 +30,10 @@ pub(crate) struct RevocationList {
     der: Vec<u8>,
     issuer: Vec<u8>,
     serials: HashSet<Vec<u8>>,
+    /// Whether it has only the changes since another list.
+    is_delta: bool,
+    /// If the authority splits its list: the address of this part, as it is encoded. Each certificate names its part.
+    part: Option<Vec<u8>>,
     /// When the authority has promised the next list.
     pub(crate) next_update: Option<Timestamp>,
 }
@@ -59,7 +68,16 @@ impl RevocationList {
         let entries = rest.iter().find(|it| has_tag(it, SEQUENCE));
         let entries = entries.map_or(Some(Vec::new()), |it| elements(it))?;
         let serial = |entry| Some(elements(entry)?.first()?.to_vec());
+        let extensions = rest.iter().find(|it| has_tag(it, FIRST_OPTION));
+        let extensions = extensions.map_or(Some(Vec::new()), |it| elements(content(it)?))?;
+        let extensions: Vec<_> = extensions
+            .into_iter()
+            .map(elements)
+            .collect::<Option<_>>()?;
+        let extension = |id| extensions.iter().find(|it| it.first() == Some(&id))?.last();
         Some(Self {
+            is_delta: extension(DELTA_INDICATOR).is_some(),
+            part: extension(DISTRIBUTION_POINT).and_then(|it| first_address(it)),
             der: der.to_vec(),
             issuer,
             serials: entries.into_iter().map(serial).collect::<Option<_>>()?,
@@ -70,6 +88,14 @@ impl RevocationList {
     /// The name of the authority, as it is encoded.
     pub(super) fn issuer(&self) -> &[u8] {
         &self.issuer
+    }
+
+    /// Whether this list would have the certificate if that were revoked.
+    fn covers(&self, certificate: &CertificateFields<'_>) -> bool {
+        let names_part = |part: &Vec<u8>| certificate.der.windows(part.len()).any(|it| it == part);
+        self.issuer == certificate.issuer
+            && !self.is_delta
+            && self.part.as_ref().is_none_or(names_part)
     }
 
     fn revokes(&self, certificate: &CertificateFields<'_>) -> bool {
@@ -98,11 +124,11 @@ impl Revocations {
                 .filter_map(|it| CertificateFields::of(it)),
         );
         let mut issuers = others.iter().filter(|it| it.subject == own.issuer);
-        let mut lists = self.lists.iter().filter(|list| list.issuer == own.issuer);
+        let mut lists = self.lists.iter().filter(|list| list.covers(&own));
         if self.is_revoked(&own, &others) {
             return Err(CertificateError::Revoked);
         }
-        // Lists are often fetched without TLS, so a list counts only with the signature of the issuer.
+        // Lists are often fetched without TLS, so only one with the signature of the issuer shows that it is not revoked.
         let is_covered = !self.must_cover
             || (issuers.find(|issuer| issuer.has_signed(own.der)))
                 .is_some_and(|issuer| lists.any(|list| issuer.has_signed(&list.der)));
@@ -111,16 +137,15 @@ impl Revocations {
             .ok_or(CertificateError::UnknownRevocationStatus)
     }
 
-    /// Whether a list has the certificate, or any of `others` that leads to it by its name.
+    /// Whether a list has the certificate, or any of `others` that leads to it by signatures.
     fn is_revoked(&self, own: &CertificateFields<'_>, others: &[CertificateFields<'_>]) -> bool {
-        let (mut open, mut names) = (vec![own], HashSet::new());
+        let (mut open, mut seen) = (vec![own], HashSet::new());
         while let Some(certificate) = open.pop() {
             if self.lists.iter().any(|list| list.revokes(certificate)) {
                 return true;
             }
-            if names.insert(certificate.issuer) {
-                open.extend(others.iter().filter(|it| it.subject == certificate.issuer));
-            }
+            let issuers = others.iter().filter(|it| it.subject == certificate.issuer);
+            open.extend(issuers.filter(|it| it.has_signed(certificate.der) && seen.insert(it.der)));
         }
         false
     }
@@ -160,10 +185,20 @@ impl<'a> CertificateFields<'a> {
     }
 }
 
+/// The first name in the value of the extension `issuingDistributionPoint`.
+fn first_address(value: &[u8]) -> Option<Vec<u8>> {
+    let point = *elements(content(value)?)?.first()?;
+    let names = content(content(point).filter(|_| has_tag(point, FIRST_OPTION))?)?;
+    Some(SliceReader::new(names).ok()?.tlv_bytes().ok()?.to_vec())
+}
+
+fn content(element: &[u8]) -> Option<&[u8]> {
+    Some(AnyRef::from_der(element).ok()?.value())
+}
+
 /// The elements of a sequence, each with its tag and its length.
 fn elements(sequence: &[u8]) -> Option<Vec<&[u8]>> {
-    let content = AnyRef::from_der(sequence).ok()?.value();
-    let (mut reader, mut all) = (SliceReader::new(content).ok()?, Vec::new());
+    let (mut reader, mut all) = (SliceReader::new(content(sequence)?).ok()?, Vec::new());
     while !reader.is_finished() {
         all.push(reader.tlv_bytes().ok()?);
     }

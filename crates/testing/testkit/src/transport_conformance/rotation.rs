@@ -73,5 +73,6 @@ pub async fn a_password_is_rotated_in_the_wrong_order_and_in_the_right_one<S: Sy
     traffic.send().await;
     traffic.send_until_condition(false).await;
     judge(&system.arrivals().await, traffic.sent, 4 * ROUND);
-    assert!(!traffic.site.bridge.output().contains("-password"));
+    let log = traffic.site.bridge.output();
+    assert!(!log.contains("first-password") && !log.contains("second-password"));
 }

@@ -15,6 +15,7 @@ struct Gateway {
     key: SigningKey,
     clock: Arc<ManualClock>,
     limits: TrailRetention,
+    trail_limits: TrailRetention,
 }
 
 /// The fields are dropped in this order.
@@ -35,6 +36,7 @@ impl Gateway {
             clock: Arc::new(ManualClock::new(Timestamp::from_millis(1_800_000_000_000))),
             folder,
             limits: DAY,
+            trail_limits: DAY,
         }
     }
 
@@ -55,12 +57,13 @@ impl Gateway {
 
     fn opener(&self) -> Arc<TrailOpener> {
         let (storage, key, clock) = (self.storage("trail"), self.key.clone(), self.clock.clone());
+        let limits = self.trail_limits;
         Arc::new(move || {
             let audit = AuditOptions {
                 signing_key: Some(key.clone()),
                 ..AuditOptions::default()
             };
-            Trail::open(storage.clone(), DAY, audit, clock.clone())
+            Trail::open(storage.clone(), limits, audit, clock.clone())
         })
     }
 
@@ -96,7 +99,7 @@ impl Gateway {
         let (report, _) = self.verify();
         assert_eq!(report.problems, []);
         let archive = report.archive.unwrap();
-        (archive.verified, archive.erased, archive.unverified)
+        (archive.verified, archive.erased_blocks, archive.unverified)
     }
 
     fn first_file(&self) -> PathBuf {
@@ -134,8 +137,7 @@ impl Run {
     fn read(&self, reads_unverified: bool) -> (String, usize) {
         let (query, written) = (oldest_first(), self.archive.snapshot().unwrap());
         assert!(block_on(self.archive.flush()) && block_on(self.trail.flush()));
-        let scan =
-            (self.archive).checked_scan((written, &query), &self.trail, |_| reads_unverified);
+        let scan = (self.archive).checked_scan(written, &query, &self.trail, |_| reads_unverified);
         let (mut scan, mut payloads, mut forged) = (scan.unwrap().0, Vec::new(), 0);
         while let Some(block) = scan.next_block().unwrap() {
             let messages = block.messages.into_iter();
@@ -290,6 +292,11 @@ fn a_block_without_a_record_is_unverified_and_is_read_only_on_request() {
     let run = gateway.start();
     assert_eq!(run.read(false), ("new".to_owned(), 1));
     assert_eq!(run.read(true), ("old new".to_owned(), 0));
+    drop(run);
+    let mut bytes = fs::read(gateway.first_file()).unwrap();
+    bytes[HEADER + 50] ^= 1;
+    fs::write(gateway.first_file(), bytes).unwrap();
+    assert_eq!(gateway.verify().1, [Kind::Changed]);
 }
 
 #[test]
@@ -299,6 +306,50 @@ fn a_file_that_the_retention_deletes_is_not_missed_and_any_other_one_is() {
     gateway.limits.keep = Duration::from_secs(600);
     gateway.start().write(&["new"]);
     assert_eq!(gateway.counts(), (1, 0, 0));
+    fs::remove_file(gateway.first_file()).unwrap();
+    assert_eq!(gateway.verify().1, [Kind::FileMissing]);
+}
+
+#[test]
+fn an_old_copy_with_the_erased_message_is_not_verified() {
+    let gateway = Gateway::with_messages("m");
+    let old = fs::read(gateway.first_file()).unwrap();
+    erase(&gateway.start().archive, "m1a").unwrap();
+    fs::write(gateway.first_file(), old).unwrap();
+    assert_eq!(gateway.counts(), (2, 0, 1));
+    assert!(!gateway.start().read(false).0.contains("m1a"));
+    erase(&gateway.start().archive, "m1a").unwrap();
+    assert_eq!(gateway.counts(), (3, 1, 0));
+}
+
+#[test]
+fn a_signature_does_not_count_for_another_block_that_was_read_in_its_place() {
+    let gateway = Gateway::with_messages("m");
+    let (storage, keys) = (gateway.storage("trail"), [gateway.key.public()]);
+    let segment = storage.catalog().unwrap().segments.remove(0);
+    let mut reader = BlockReader::open(&*storage, &segment).unwrap();
+    let last = reader.last_block().unwrap().unwrap();
+    for (chain, is_signed) in [(last.hash, true), (last.before.extend(b"forged"), false)] {
+        let found = reader.is_signed(last.at, last.before, chain, &keys);
+        assert_eq!(found.unwrap(), Some(is_signed));
+    }
+}
+
+#[test]
+fn a_file_that_is_older_than_the_trail_is_still_covered_by_its_later_seals() {
+    let mut gateway = Gateway::new();
+    gateway.trail_limits.keep = Duration::from_secs(160);
+    let run = gateway.start();
+    for number in 0..6 {
+        run.write(&[&format!("m{number}a")]);
+        assert!(block_on(run.trail.flush()));
+        gateway.clock.advance(Duration::from_secs(100));
+    }
+    drop(run);
+    assert!(gateway.verify().0.retention.is_some());
+    assert_eq!(gateway.counts(), (6, 0, 0));
+    gateway.forge("m5a", "EVE", false);
+    assert_eq!(gateway.verify().1, [Kind::ArchiveChanged]);
     fs::remove_file(gateway.first_file()).unwrap();
     assert_eq!(gateway.verify().1, [Kind::FileMissing]);
 }
