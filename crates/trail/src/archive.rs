@@ -1,10 +1,9 @@
 //! The archive: each received message as it came, in the blocks and the storages of the trail. For
 //! the design see `docs/src/design-storage.md#the-archive`.
 
-pub(crate) mod check;
 mod erase;
 mod scan;
-pub(crate) mod seal;
+pub(crate) mod sealer;
 
 use std::io;
 use std::sync::Arc;
@@ -12,12 +11,10 @@ use std::time::Instant;
 
 use bridge_core::{Clock, MemoryBudget, Name, StoredMessage, Timestamp};
 
-use self::check::ArchiveChecker;
-pub use self::check::ArchiveReport;
 pub use self::erase::ErasedPart;
 pub use self::scan::{ArchiveBlock, ArchiveQuery, ArchiveScan};
-use self::seal::Sealer;
-pub use self::seal::TrailOpener;
+use self::sealer::Sealer;
+pub use self::sealer::TrailOpener;
 use crate::Trail;
 use crate::block::messages::ReceiveKind;
 use crate::gap::{GapCause, TrailGap};
@@ -25,6 +22,7 @@ use crate::query::TrailQuery;
 use crate::recorder::{Recorder, TrailThread};
 use crate::search;
 use crate::storage::{TrailSegment, TrailStorage};
+use crate::verify::archive::{ArchiveChecker, ArchiveReport};
 use crate::writer::{TrailRetention, TrailWriter};
 
 /// Keeps and finds received messages. Cheap to clone. The default keeps nothing.
@@ -61,7 +59,8 @@ impl Archive {
     ) -> io::Result<(Self, TrailThread)> {
         let sealer = trail.sealer();
         storage.recover()?;
-        let writer = TrailWriter::open_archive(storage.clone(), limits, sealer.clone(), &*clock)?;
+        let writer =
+            TrailWriter::open_archive(storage.clone(), limits, Arc::new(sealer.clone()), &*clock)?;
         let (recorder, thread) = TrailThread::start("archive", writer, storage.is_shared(), clock)?;
         recorder.limit_memory(memory);
         let archive = Self {
@@ -218,7 +217,8 @@ impl Archive {
             return Ok((scan, ArchiveReport::default()));
         };
         let checker = ArchiveChecker::new(storage, seals)?;
-        let report = checker.report(query, Some(&written.0))?;
+        let selected = written.0.iter().filter(|it| query.may_be_in(it));
+        let report = checker.report(selected, |span| query.overlaps(span))?;
         let scan = ArchiveScan::new(storage, written.0, query);
         Ok((scan.checked(checker, reads_unverified(&report)), report))
     }

@@ -9,7 +9,7 @@
 //! | content of *event* | the position of the previous event in the segment or 0 (varint), and the bytes of the event |
 //! | content of *close* | whether the run ends (one byte), the number of lost records (varint), and the filter of the segment's keys |
 //! | content of *messages* | see [`messages`]; only the archive has this kind |
-//! | content of *seals* | see [`seal`](crate::archive::seal); only the trail has this kind |
+//! | content of *seals* | see [`seal`](crate::seal); only the trail has this kind |
 //! | signature, if the block is signed | 64 bytes; see [`sign`](crate::segment::sign) |
 
 mod columns;
@@ -21,7 +21,7 @@ use bridge_core::codec::{ByteReader, DecodeError, put_varint};
 
 use self::messages::{MessageBlock, MessageColumns};
 use self::records::{PathDictionary, RecordBlock, RecordColumns};
-use crate::archive::seal::ArchiveRecord;
+use crate::seal::ArchiveRecord;
 
 const RECORDS: u8 = 0;
 const EVENT: u8 = 1;

@@ -26,6 +26,7 @@ mod key_filter;
 mod query;
 mod record;
 mod recorder;
+mod seal;
 mod search;
 mod segment;
 mod settings;
@@ -52,10 +53,9 @@ use std::time::Instant;
 use bridge_core::{Clock, ClockHistory, Message, Timestamp};
 use tracing::warn;
 
-use self::archive::seal::{ArchiveSeals, Sealer};
+use self::archive::sealer::Sealer;
 pub use self::archive::{
-    Archive, ArchiveBlock, ArchiveQuery, ArchiveReport, ArchiveScan, ArchiveSnapshot, ErasedPart,
-    TrailOpener,
+    Archive, ArchiveBlock, ArchiveQuery, ArchiveScan, ArchiveSnapshot, ErasedPart, TrailOpener,
 };
 pub use self::audit::AuditOptions;
 pub use self::block::messages::{ArchivedMessage, ReceiveKind};
@@ -72,6 +72,7 @@ pub use self::record::{
 };
 use self::recorder::Recorder;
 pub use self::recorder::TrailThread;
+use self::seal::ArchiveSeals;
 pub use self::search::{SearchResult, visit};
 pub use self::settings::{ArchiveSection, AuditSettings, CheckpointSettings, TrailSection};
 pub use self::signing::{Checkpoint, SigningKey, TrailKeyError, VerifyingKey};
@@ -83,6 +84,7 @@ pub use self::storage::{
 pub use self::summary::SegmentSummary;
 pub use self::text::TextSearch;
 pub use self::timeline::{FoundIncidents, Incident, MessageCounts, RecordedTime};
+pub use self::verify::archive::ArchiveReport;
 pub use self::verify::{IntegrityError, IntegrityErrorKind, VerifyOptions, VerifyReport, verify};
 pub use self::writer::TrailRetention;
 use self::writer::TrailWriter;

@@ -13,11 +13,11 @@ use futures_channel::oneshot;
 use parking_lot::{Condvar, Mutex, MutexGuard};
 use tracing::{error, warn};
 
-use crate::archive::seal::ArchiveRecord;
 use crate::block::messages::MessageColumns;
 use crate::block::records::RecordColumns;
 use crate::key;
 use crate::record::{PayloadDigest, TrailRecord};
+use crate::seal::ArchiveRecord;
 use crate::signing::Checkpoint;
 use crate::timeline::{MessageCounts, RecordedTime};
 use crate::writer::{RETENTION_INTERVAL, TrailWriter};

@@ -1,17 +1,19 @@
 //! Checks that the trail and the archive have not been changed since they were written. The chapter "Who did what" of the
 //! book says what this proves.
 
+pub(crate) mod archive;
+
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 use std::{fmt, io};
 
 use bridge_core::Timestamp;
 
-use crate::archive::check::{self, ArchiveReport};
-use crate::archive::seal::{ArchiveRecord, ArchiveSeals};
+use self::archive::ArchiveReport;
 use crate::block::{BlockContent, TrailBlock};
 use crate::chain::ChainHash;
 use crate::chain_event::{ChainEvent, RetentionRecord};
+use crate::seal::{ArchiveRecord, ArchiveSeals};
 use crate::segment::{self, BlockReader, HEADER, NextBlock};
 use crate::signing::{Checkpoint, VerifyingKey};
 use crate::storage::{TrailSegment, TrailStorage};
@@ -208,8 +210,8 @@ impl fmt::Display for IntegrityError {
 pub fn verify(storage: &dyn TrailStorage, options: &VerifyOptions) -> io::Result<VerifyReport> {
     let check = || {
         let (mut report, seals) = check_trail(storage, options, 0)?;
-        let archive = options.archive.as_deref();
-        report.archive = archive.map(|it| check::check_all(it, seals)).transpose()?;
+        let stored = options.archive.as_deref();
+        report.archive = stored.map(|it| archive::check_all(it, seals)).transpose()?;
         Ok::<_, io::Error>(report)
     };
     let take_problems = |report: &mut VerifyReport| {

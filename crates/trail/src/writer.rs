@@ -9,7 +9,6 @@ use std::{fs, io};
 use bridge_core::{Clock, ClockJumps, Timestamp};
 use tracing::{error, warn};
 
-use crate::archive::seal::{ArchiveRecord, Seal, Sealer};
 use crate::audit::AuditOptions;
 use crate::block::messages::MessageColumns;
 use crate::block::records::{PathDictionary, RecordColumns};
@@ -18,6 +17,7 @@ use crate::chain::ChainHash;
 use crate::chain_event::{ChainEvent, RetentionRecord};
 use crate::gap::{GapCause, TrailGap};
 use crate::record::TrailRecord;
+use crate::seal::{ArchiveRecord, ArchiveRecorder, Seal};
 use crate::segment::{self, BlockReader, HEADER};
 use crate::signing::{Checkpoint, SigningKey};
 use crate::storage::{TrailCatalog, TrailSegment, TrailStorage};
@@ -55,7 +55,7 @@ pub struct TrailWriter {
     limits: TrailRetention,
     audit: AuditOptions,
     /// `Some` if the chain is that of the archive. The trail records its blocks and its deletions.
-    sealer: Option<Sealer>,
+    sealer: Option<Arc<dyn ArchiveRecorder>>,
     /// The newest durable block of this process, without the name of the bridge and the signature.
     pub(crate) head: Option<Checkpoint>,
     /// The files of offline commands that could not be taken. They are tried again at the next start.
@@ -245,7 +245,7 @@ impl TrailWriter {
     pub(crate) fn open_archive(
         storage: Arc<dyn TrailStorage>,
         limits: TrailRetention,
-        sealer: Sealer,
+        sealer: Arc<dyn ArchiveRecorder>,
         clock: &dyn Clock,
     ) -> io::Result<Self> {
         let (jumps, audit) = (clock.history().jumps(), AuditOptions::default());
@@ -257,7 +257,7 @@ impl TrailWriter {
         storage: Arc<dyn TrailStorage>,
         limits: TrailRetention,
         audit: AuditOptions,
-        sealer: Option<Sealer>,
+        sealer: Option<Arc<dyn ArchiveRecorder>>,
         now: Timestamp,
     ) -> io::Result<Self> {
         let mut writer = Self {

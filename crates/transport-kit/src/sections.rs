@@ -6,7 +6,7 @@ use std::time::Duration;
 use bridge_config::types::{at_least_one, duration, one_or_list, size};
 use bridge_config::{Cursor, Schema};
 use bridge_core::{Backoff, BatchLimits, Envelope, Name, OrderBy, PluginSettings, Template, Topic};
-use bridge_net::dial::TcpDialer;
+use bridge_net::TcpDialer;
 use bridge_net::settings::{
     PlaintextCredentials, ProxySettings, TlsSettings, reject_url, server_key, split_url,
 };

@@ -67,7 +67,9 @@ async fn open(
         None => BrokerStream::plain(socket),
         Some(tls) => {
             let host = host(&endpoint.place);
-            BrokerStream::encrypted(dial::encrypt(socket, host, tls, credentials, &deadline).await?)
+            BrokerStream::encrypted(
+                dial::encrypt(socket, host, tls, credentials.tls(), &deadline).await?,
+            )
         }
     };
     let Some(websocket) = &endpoint.websocket else {

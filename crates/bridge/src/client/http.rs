@@ -14,7 +14,8 @@ use std::time::Duration;
 
 use bridge_dlq_admin::client::{JOB_HEADER, REPLICA_HEADER, SUDO_HEADER};
 use bridge_dlq_admin::{AdminSocket, OfflineApi};
-use bridge_net::dial::{DialError, DialTarget, RESOLVING, TcpDialer};
+use bridge_net::TcpDialer;
+use bridge_net::dial::{DialError, DialTarget, RESOLVING};
 use bridge_net::http::{HttpConnection, HttpError};
 use bridge_net::keys::{Tls, Trust};
 use bytes::Bytes;

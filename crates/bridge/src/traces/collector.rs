@@ -5,7 +5,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bridge_net::dial::TcpDialer;
+use bridge_net::TcpDialer;
 use bridge_net::http::{HttpConnection, HttpError, read_body};
 use bridge_net::url::HttpUrl;
 use bytes::Bytes;

@@ -5,7 +5,7 @@ use std::error::Error;
 use std::io::{BufWriter, Write as _};
 use std::time::{Duration, Instant};
 
-use bridge_net::dial::TcpDialer;
+use bridge_net::TcpDialer;
 use bridge_net::http::HttpConnection;
 use bridge_net::url::HttpUrl;
 use flate2::Compression;

@@ -13,7 +13,6 @@
 mod fallback;
 mod files;
 mod login;
-mod oauth2;
 mod store;
 
 use std::fmt;
@@ -23,8 +22,8 @@ use tokio::time::Instant;
 use tokio_rustls::rustls::ClientConfig;
 
 use self::fallback::Presented;
+pub use self::login::oauth2::{ClientAuthentication, OAuth2Client};
 pub use self::login::{Login, LoginAttempts};
-pub use self::oauth2::{ClientAuthentication, OAuth2Client};
 pub use self::store::CredentialStore;
 use crate::dial::HttpProxy;
 use crate::keys::{KeyError, KeyPair, Password, Secret, Tls};

@@ -5,7 +5,7 @@
 //!
 //! | to find | look at |
 //! |---|---|
-//! | opening a connection: DNS, TCP, proxy, TLS | [`dial`] |
+//! | opening a connection: DNS, TCP, proxy, TLS | [`TcpDialer`], [`dial`] |
 //! | logging in with renewed credentials, or with the last ones that worked | [`credentials`] |
 //! | the files with passwords and certificates | [`keys`] |
 //! | requests and responses | [`http`] |
@@ -16,7 +16,7 @@
 //!
 //! ```no_run
 //! # use std::time::Duration;
-//! # use bridge_net::{dial::TcpDialer, http::HttpConnection, url::HttpUrl};
+//! # use bridge_net::{TcpDialer, http::HttpConnection, url::HttpUrl};
 //! # async fn get() -> Result<(), Box<dyn std::error::Error>> {
 //! let (url, timeout) = (HttpUrl::parse("https://example.com/status")?, Duration::from_secs(10));
 //! let mut connection = HttpConnection::open(&TcpDialer::default(), url.target(timeout)).await?;
@@ -35,8 +35,10 @@ pub mod url;
 
 mod address;
 mod answer_limit;
+mod dialer;
 mod progress;
 
 pub use address::Address;
 pub use answer_limit::{AnswerLimit, AnswerTooLarge, BoundedStream};
+pub use dialer::TcpDialer;
 pub use progress::{Activity, IdleTimeout, MonitoredStream};

@@ -5,12 +5,13 @@
 use std::io;
 use std::ops::ControlFlow;
 
-use super::seal::{ArchiveRecord, BlockDigest, Erasure, Sealer};
+use super::sealer::Sealer;
 use super::{Archive, ArchiveQuery};
 use crate::block::BlockContent;
 use crate::block::messages::ArchivedMessage;
 use crate::chain::ChainHash;
 use crate::recorder::TrailThread;
+use crate::seal::{ArchiveRecord, ArchiveRecorder as _, BlockDigest, Erasure};
 use crate::segment::{BlockReader, NextBlock};
 use crate::storage::{BlockReplacement, TrailSegment, TrailStorage};
 

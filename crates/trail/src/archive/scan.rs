@@ -7,7 +7,6 @@ use std::io;
 use bridge_core::{ClockHistory, Timestamp};
 use tracing::warn;
 
-use super::check::{ArchiveChecker, BlockVerdict, CheckedBlock};
 use crate::block::BlockContent;
 use crate::block::messages::{ArchivedMessage, MessageBlock};
 use crate::gap::{GapCause, TrailGap};
@@ -16,6 +15,7 @@ use crate::search::position;
 use crate::segment::{BlockReader, NextBlock};
 use crate::storage::{TrailSegment, TrailStorage};
 use crate::text::TextSearch;
+use crate::verify::archive::{ArchiveChecker, BlockVerdict, CheckedBlock};
 
 /// Selects archived messages. The default selects all, the newest first.
 #[derive(Debug, Clone, Default)]

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use bridge_core::{Backoff, Name};
 use bridge_net::IdleTimeout;
-use bridge_net::dial::{DialTarget, HttpProxy, MaybeTlsStream, TcpDialer};
+use bridge_net::TcpDialer;
+use bridge_net::dial::{DialTarget, HttpProxy, MaybeTlsStream};
 use tokio::time::timeout;
 
 use crate::credentials::{CredentialSource, CredentialStore, Credentials, Login, SecretSource};

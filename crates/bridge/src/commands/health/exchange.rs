@@ -6,7 +6,8 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use bridge_dlq_admin::AdminSocket;
-use bridge_net::dial::{DialError, DialTarget, TcpDialer};
+use bridge_net::TcpDialer;
+use bridge_net::dial::{DialError, DialTarget};
 use bridge_net::http::{HttpConnection, HttpError, read_body};
 use bytes::Bytes;
 use hyper::Request;

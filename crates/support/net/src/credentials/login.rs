@@ -1,5 +1,7 @@
 //! The credentials for one server over time.
 
+pub(super) mod oauth2;
+
 use std::collections::VecDeque;
 use std::fmt;
 use std::sync::Arc;
@@ -10,11 +12,13 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tokio_rustls::rustls::ClientConfig;
+use tokio_util::either::Either;
 
+use self::oauth2::TokenCache;
 use super::fallback::{Fallback, Presented, TimedSecret};
 use super::files::LoadedFiles;
-use super::oauth2::TokenCache;
 use super::{CredentialSource, Credentials, LoginError, RenewalFault, SecretSource};
+use crate::dial::{Deadline, DialError, DialTarget, MaybeTlsStream, Resolver, connect, encrypt};
 use crate::keys::{CertificateExpiry, CertificateKind, KeyError, KeyPair, ServerExpiry};
 
 /// How often the files are read and compared. Kubernetes changes a mounted folder through a symlink, which a
@@ -256,6 +260,35 @@ impl Login {
             self.reload_trust_store();
         }
         is_due
+    }
+
+    /// Connects to the server with `credentials` of this login.
+    pub(crate) async fn dial(
+        &self,
+        target: DialTarget<'_>,
+        resolver: &Resolver,
+        credentials: &Credentials,
+        deadline: &Deadline,
+    ) -> Result<MaybeTlsStream, DialError> {
+        let proxy = target
+            .proxy
+            .map(|proxy| (proxy, credentials.proxy_password()));
+        let socket = connect(target.address, proxy, resolver, deadline, |tcp| tcp).await?;
+        let Some(tls) = target.tls else {
+            return Ok(Either::Left(socket));
+        };
+        let stream = encrypt(
+            socket,
+            &target.address.host,
+            tls,
+            credentials.tls(),
+            deadline,
+        )
+        .await;
+        if matches!(stream, Err(DialError::UnknownIssuer)) {
+            self.reload_trust_store();
+        }
+        stream.map(Either::Right)
     }
 
     /// Checks the sources. `None` if there are no credentials, which [`Self::faults`] explains.

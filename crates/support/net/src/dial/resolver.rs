@@ -33,7 +33,7 @@ pub struct Resolver {
 }
 
 impl Resolver {
-    pub(super) fn fixed(fixed: Vec<SocketAddr>) -> Self {
+    pub(crate) fn fixed(fixed: Vec<SocketAddr>) -> Self {
         Self {
             lookups: Arc::default(),
             fixed,

@@ -7,13 +7,14 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use tokio_rustls::rustls::pki_types::ServerName;
-use tokio_rustls::rustls::{AlertDescription, CertificateError, Error, InvalidMessage};
+use tokio_rustls::rustls::{
+    AlertDescription, CertificateError, ClientConfig, Error, InvalidMessage,
+};
 
 use super::{Deadline, DialError};
-use crate::credentials::Credentials;
 use crate::keys::{KeyError, Tls};
 
-/// Does the TLS handshake with the server `host`. The `credentials` were made for `tls`.
+/// Does the TLS handshake with the server `host`. `config` is from the credentials that were made for `tls`.
 ///
 /// # Errors
 /// If one side does not accept the other, or if the handshake does not end in time.
@@ -21,12 +22,12 @@ pub async fn encrypt<S: AsyncRead + AsyncWrite + Unpin>(
     socket: S,
     host: &str,
     tls: &Tls,
-    credentials: &Credentials,
+    config: Option<&Arc<ClientConfig>>,
     deadline: &Deadline,
 ) -> Result<TlsStream<S>, DialError> {
     let name = server_name(host, tls)?;
     let missing = || KeyError::Defect("the credentials are not for TLS".to_owned());
-    let mut config = credentials.tls().ok_or_else(missing)?.clone();
+    let mut config = config.ok_or_else(missing)?.clone();
     // The brokers of one session may need different protocols.
     if config.alpn_protocols != tls.alpn_protocols() {
         Arc::make_mut(&mut config).alpn_protocols = tls.alpn_protocols();

@@ -15,7 +15,7 @@ use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::dial::{DialError, DialTarget, MaybeTlsStream, TcpDialer};
+use crate::dial::{DialError, DialTarget, MaybeTlsStream};
 use crate::{Activity, IdleTimeout};
 
 const AGENT: HeaderValue = HeaderValue::from_static(concat!("bridge/", env!("CARGO_PKG_VERSION")));
@@ -50,17 +50,6 @@ pub enum HttpError {
 }
 
 impl HttpConnection {
-    /// Connects to a server.
-    ///
-    /// # Errors
-    /// Those of [`TcpDialer::dial`].
-    pub fn open<'a>(
-        dialer: &'a TcpDialer,
-        target: DialTarget<'a>,
-    ) -> BoxFuture<'a, Result<Self, HttpError>> {
-        Box::pin(async move { Self::to(target, dialer.dial(target).await?).await })
-    }
-
     /// Speaks HTTP over a stream that was opened to `target`.
     ///
     /// # Errors

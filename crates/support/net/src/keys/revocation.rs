@@ -8,11 +8,12 @@ use std::collections::HashSet;
 use bridge_core::Timestamp;
 use tokio_rustls::rustls::CertificateError;
 use tokio_rustls::rustls::crypto::ring::default_provider;
-use tokio_rustls::rustls::pki_types::CertificateDer;
+use tokio_rustls::rustls::pki_types::{
+    CertificateDer, SignatureVerificationAlgorithm, SubjectPublicKeyInfoDer,
+};
+use webpki::RawPublicKeyEntity;
 use x509_cert::der::{AnyRef, Decode as _, Reader as _, SliceReader};
 use x509_cert::time::Time;
-
-use super::verifier::is_signature;
 
 const INTEGER: u8 = 0x02;
 const SEQUENCE: u8 = 0x30;
@@ -183,6 +184,18 @@ impl<'a> CertificateFields<'a> {
         };
         verify() == Some(true)
     }
+}
+
+pub(super) fn is_signature(
+    key: &SubjectPublicKeyInfoDer<'_>,
+    algorithms: &[&dyn SignatureVerificationAlgorithm],
+    message: &[u8],
+    signature: &[u8],
+) -> bool {
+    RawPublicKeyEntity::try_from(key).is_ok_and(|key| {
+        let mut algorithms = algorithms.iter();
+        algorithms.any(|one| key.verify_signature(*one, message, signature).is_ok())
+    })
 }
 
 /// The first name in the value of the extension `issuingDistributionPoint`.

@@ -15,11 +15,10 @@ use tokio_rustls::rustls::crypto::{
     verify_tls13_signature_with_raw_key,
 };
 use tokio_rustls::rustls::pki_types::{
-    CertificateDer, ServerName, SignatureVerificationAlgorithm, SubjectPublicKeyInfoDer, UnixTime,
+    CertificateDer, ServerName, SubjectPublicKeyInfoDer, UnixTime,
 };
 use tokio_rustls::rustls::server::ParsedCertificate;
 use tokio_rustls::rustls::{CertificateError, DigitallySignedStruct, Error, SignatureScheme};
-use webpki::RawPublicKeyEntity;
 use x509_cert::Certificate;
 use x509_cert::der::oid::db::rfc4519::COMMON_NAME;
 use x509_cert::der::oid::db::rfc5280::{ID_CE_NAME_CONSTRAINTS, ID_CE_SUBJECT_ALT_NAME};
@@ -28,7 +27,7 @@ use x509_cert::ext::pkix::BasicConstraints;
 use x509_cert::spki::ObjectIdentifier;
 
 use super::ServerExpiry;
-use super::revocation::{CertificateFields, Revocations};
+use super::revocation::{CertificateFields, Revocations, is_signature};
 
 /// The certificates that a client accepts.
 #[derive(Debug)]
@@ -204,18 +203,6 @@ pub(super) fn legacy_public_key(
 fn public_key(certificate: &Certificate) -> Option<SubjectPublicKeyInfoDer<'static>> {
     let key = certificate.tbs_certificate().subject_public_key_info();
     key.to_der().ok().map(Into::into)
-}
-
-pub(super) fn is_signature(
-    key: &SubjectPublicKeyInfoDer<'_>,
-    algorithms: &[&dyn SignatureVerificationAlgorithm],
-    message: &[u8],
-    signature: &[u8],
-) -> bool {
-    RawPublicKeyEntity::try_from(key).is_ok_and(|key| {
-        let mut algorithms = algorithms.iter();
-        algorithms.any(|one| key.verify_signature(*one, message, signature).is_ok())
-    })
 }
 
 fn has_extension(certificate: &Certificate, id: ObjectIdentifier) -> bool {

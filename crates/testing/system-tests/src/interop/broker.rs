@@ -6,7 +6,8 @@ use std::io;
 use std::time::Duration;
 
 use bridge_net::Address;
-use bridge_net::dial::{DialTarget, TcpDialer};
+use bridge_net::TcpDialer;
+use bridge_net::dial::DialTarget;
 use bridge_net::keys::Tls;
 use bridge_testkit::{
     Acceptor, ActiveMq, Aedes, ClientOptions, Ejabberd, Mosquitto, NPM_PACKAGES, Nats,

@@ -8,14 +8,11 @@
 //! | expiry | 2, and the number of the segment (varint) |
 
 use std::collections::{BTreeMap, HashSet};
-use std::sync::Arc;
 use std::{fmt, io};
 
 use bridge_core::codec::{ByteReader, DecodeError, put_varint};
 
-use crate::Trail;
 use crate::chain::ChainHash;
-use crate::recorder::{Recorder, TrailThread};
 
 const SEAL: u8 = 0;
 const ERASURE: u8 = 1;
@@ -73,18 +70,13 @@ pub(crate) struct ArchiveSeals {
     pub(crate) has_gaps: bool,
 }
 
-/// Opens a trail for writing.
-pub type TrailOpener = dyn Fn() -> io::Result<(Trail, TrailThread)> + Send + Sync;
+/// Takes the records about an archive.
+pub(crate) trait ArchiveRecorder: fmt::Debug + Send + Sync {
+    /// Queues a seal. Nothing waits for it.
+    fn seal(&self, segment: u64, seal: Seal);
 
-/// Where the records about an archive go.
-#[derive(Clone, Default)]
-pub(crate) enum Sealer {
-    /// The trail is off.
-    #[default]
-    Off,
-    Running(Arc<Recorder>),
-    /// This process opens the trail only for an erasure, which fails if that is impossible.
-    OnDemand(Arc<TrailOpener>),
+    /// Blocks the thread until the records are durable. After an error, they stay queued.
+    fn record(&self, records: &[ArchiveRecord]) -> io::Result<()>;
 }
 
 // === impl ArchiveRecord ===
@@ -211,41 +203,5 @@ impl ArchiveSeals {
     /// seal is younger than that seal, and so are its erasures.
     pub(crate) fn records_may_be_deleted(&self, segment: u64, at: u64) -> bool {
         segment <= self.trail_deleted_until && Some(&at) < self.first_ends.get(&segment)
-    }
-}
-
-// === impl Sealer ===
-
-impl Sealer {
-    /// The recorder, if there is one, and the thread if this call has opened the trail.
-    pub(crate) fn open(&self) -> io::Result<(Self, Option<TrailThread>)> {
-        match self {
-            Self::OnDemand(open) => open().map(|(trail, thread)| (trail.sealer(), Some(thread))),
-            Self::Off | Self::Running(_) => Ok((self.clone(), None)),
-        }
-    }
-
-    /// Queues a seal. Nothing waits for it.
-    pub(crate) fn seal(&self, segment: u64, seal: Seal) {
-        if let Self::Running(recorder) = self {
-            recorder.add_archive_records(&[ArchiveRecord::Seal { segment, seal }]);
-        }
-    }
-
-    /// Blocks the thread until the records are durable. After an error, they stay queued.
-    pub(crate) fn record(&self, records: &[ArchiveRecord]) -> io::Result<()> {
-        let Self::Running(recorder) = self else {
-            return Ok(());
-        };
-        if !recorder.add_archive_records(records) {
-            return Err(io::Error::other("the writer of the trail has ended"));
-        }
-        futures_executor::block_on(recorder.flush(None))
-    }
-}
-
-impl fmt::Debug for Sealer {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Sealer").finish_non_exhaustive()
     }
 }

@@ -19,10 +19,10 @@ use tokio::time::{Instant, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::warn;
 
-use super::fallback::{TimedSecret, doubled};
-use super::login::{CHECK_INTERVAL, RECHECK_DELAY};
-use super::{CredentialSource, Credentials, Login, LoginError, RenewalFault};
-use crate::dial::{DialError, DialTarget, HttpProxy, TcpDialer};
+use super::{CHECK_INTERVAL, Login, RECHECK_DELAY};
+use crate::credentials::fallback::{TimedSecret, doubled};
+use crate::credentials::{CredentialSource, Credentials, LoginError, RenewalFault};
+use crate::dial::{DialError, DialTarget, HttpProxy, Resolver};
 use crate::http::{HttpConnection, HttpError, read_body};
 use crate::keys::{KeyError, Password, Secret};
 use crate::url::HttpUrl;
@@ -75,7 +75,7 @@ pub(super) struct TokenCache {
     client: Arc<OAuth2Client>,
     /// The secret of the client, which falls back like any other.
     pub(super) login: Login,
-    dialer: TcpDialer,
+    resolver: Resolver,
     /// The running request. Many callers cause only one.
     request: tokio::sync::Mutex<Option<AbortOnDropHandle<()>>>,
     state: Arc<Mutex<TokenState>>,
@@ -93,10 +93,10 @@ struct TokenState {
     replaced: (u32, Instant),
 }
 
-/// Sends the request of the library with the dialer of the bridge.
+/// Sends the request of the library on a connection of the bridge.
 struct TokenTransport<'a> {
     url: &'a HttpUrl,
-    dialer: &'a TcpDialer,
+    resolver: &'a Resolver,
     login: &'a Login,
     credentials: &'a Credentials,
     status: Mutex<Option<StatusCode>>,
@@ -139,7 +139,7 @@ impl TokenCache {
         Self {
             client: Arc::new(client.clone()),
             login: Login::after(source, earlier.map(|earlier| &earlier.login)),
-            dialer: TcpDialer::default(),
+            resolver: Resolver::default(),
             request: tokio::sync::Mutex::default(),
             state: Arc::new(Mutex::new(TokenState {
                 token: None,
@@ -226,10 +226,10 @@ impl TokenCache {
 
     fn renew(&self) -> BoxFuture<'static, ()> {
         let (client, login) = (self.client.clone(), self.login.clone());
-        let (dialer, state) = (self.dialer.clone(), self.state.clone());
+        let (resolver, state) = (self.resolver.clone(), self.state.clone());
         Box::pin(async move {
             let began = Instant::now();
-            let request = |credentials| request_token(&client, &dialer, &login, credentials);
+            let request = |credentials| request_token(&client, &resolver, &login, credentials);
             let answer = timeout(REQUEST_TIMEOUT, login.log_in(request)).await;
             let answer = answer.unwrap_or(Err(TokenError::Timeout));
             let answer = answer.map_err(|error| no_token(&client, error));
@@ -286,7 +286,7 @@ fn no_token(client: &OAuth2Client, why: impl std::fmt::Display) -> KeyError {
 /// Returns a new token with its lifetime.
 async fn request_token(
     client: &OAuth2Client,
-    dialer: &TcpDialer,
+    resolver: &Resolver,
     login: &Login,
     credentials: Arc<Credentials>,
 ) -> Result<(Secret, Duration), TokenError> {
@@ -306,7 +306,7 @@ async fn request_token(
     }
     let transport = TokenTransport {
         url: &client.url,
-        dialer,
+        resolver,
         login,
         credentials: &credentials,
         status: Mutex::default(),
@@ -356,7 +356,8 @@ impl<'c> AsyncHttpClient<'c> for TokenTransport<'_> {
                 proxy: self.login.source().proxy.as_ref(),
                 ..self.url.target(REQUEST_TIMEOUT)
             };
-            let stream = self.dialer.dial_with(target, self.login, self.credentials);
+            let deadline = target.deadline();
+            let stream = (self.login).dial(target, self.resolver, self.credentials, &deadline);
             let mut connection =
                 HttpConnection::to(target, stream.await.map_err(TokenError::Dial)?).await?;
             let response = connection.send(request.map(Into::into), REQUEST_TIMEOUT);

@@ -4,16 +4,15 @@ use std::io;
 
 use bridge_core::Timestamp;
 
-use super::ArchiveQuery;
-use super::seal::{ArchiveSeals, BlockDigest};
+use super::{IntegrityError, IntegrityErrorKind};
 use crate::block::BlockContent;
+use crate::seal::{ArchiveSeals, BlockDigest};
 use crate::segment::{BlockReader, HEADER, NextBlock};
 use crate::storage::{TrailSegment, TrailStorage};
-use crate::verify::{IntegrityError, IntegrityErrorKind};
 
 /// What the trail says about a block of the archive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum BlockVerdict {
+pub(crate) enum BlockVerdict {
     /// The bridge wrote it. An operator may have erased messages from it.
     Verified,
     /// The trail has no record that covers it.
@@ -24,11 +23,11 @@ pub(super) enum BlockVerdict {
 
 /// A block with messages, after the check of its segment.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct CheckedBlock {
-    pub(super) at: u64,
-    pub(super) verdict: BlockVerdict,
+pub(crate) struct CheckedBlock {
+    pub(crate) at: u64,
+    pub(crate) verdict: BlockVerdict,
     /// The hash of what was checked, for a reader that comes later.
-    pub(super) content: blake3::Hash,
+    pub(crate) content: blake3::Hash,
     span: (Timestamp, Timestamp),
     is_erased: bool,
     /// See [`ArchiveSeals::is_outdated`].
@@ -55,7 +54,7 @@ pub struct ArchiveReport {
 
 /// An archive with the records of its trail.
 #[derive(Debug)]
-pub(super) struct ArchiveChecker<'a> {
+pub(crate) struct ArchiveChecker<'a> {
     storage: &'a dyn TrailStorage,
     seals: ArchiveSeals,
     /// Listed after the trail was read, so each one is at least as long as its seal says.
@@ -71,7 +70,7 @@ struct SegmentCheck {
 
 impl<'a> ArchiveChecker<'a> {
     /// `seals` has to be read before this call.
-    pub(super) fn new(storage: &'a dyn TrailStorage, seals: ArchiveSeals) -> io::Result<Self> {
+    pub(crate) fn new(storage: &'a dyn TrailStorage, seals: ArchiveSeals) -> io::Result<Self> {
         Ok(Self {
             storage,
             seals,
@@ -79,11 +78,11 @@ impl<'a> ArchiveChecker<'a> {
         })
     }
 
-    /// Checks the blocks in the period of `query`. With `written`, only those that this list has.
-    pub(super) fn report(
+    /// Checks the blocks that `segments` had when they were listed, if their period `is_wanted`.
+    pub(crate) fn report<'s>(
         &self,
-        query: &ArchiveQuery,
-        written: Option<&[TrailSegment]>,
+        segments: impl IntoIterator<Item = &'s TrailSegment>,
+        is_wanted: impl Fn((Timestamp, Timestamp)) -> bool,
     ) -> io::Result<ArchiveReport> {
         let mut report = ArchiveReport {
             newest_deleted: self.seals.expired.map(Timestamp::from_millis),
@@ -100,13 +99,12 @@ impl<'a> ArchiveChecker<'a> {
                 (report.problems).push(problem(number, (0, IntegrityErrorKind::FileMissing)));
             }
         }
-        let segments = written.unwrap_or(&self.segments).iter();
-        for segment in segments.filter(|it| query.may_be_in(it)) {
+        for segment in segments {
             let check = self.check(segment.number)?;
             let problems = check.problems.into_iter();
             (report.problems).extend(problems.map(|it| problem(segment.number, it)));
             for block in check.blocks {
-                if block.at < segment.length && query.overlaps(block.span) {
+                if block.at < segment.length && is_wanted(block.span) {
                     report.count(&block);
                 }
             }
@@ -115,7 +113,7 @@ impl<'a> ArchiveChecker<'a> {
     }
 
     /// The blocks with messages in a segment, in their order.
-    pub(super) fn blocks(&self, number: u64) -> io::Result<Vec<CheckedBlock>> {
+    pub(crate) fn blocks(&self, number: u64) -> io::Result<Vec<CheckedBlock>> {
         self.check(number).map(|check| check.blocks)
     }
 
@@ -250,10 +248,6 @@ pub(crate) fn check_all(
     storage: &dyn TrailStorage,
     seals: ArchiveSeals,
 ) -> io::Result<ArchiveReport> {
-    let mut checker = ArchiveChecker::new(storage, seals)?;
-    // The catalog may be forged, and must not make the check skip a segment.
-    for segment in &mut checker.segments {
-        segment.summary = None;
-    }
-    checker.report(&ArchiveQuery::default(), None)
+    let checker = ArchiveChecker::new(storage, seals)?;
+    checker.report(&checker.segments, |_| true)
 }
