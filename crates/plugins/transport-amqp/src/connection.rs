@@ -95,7 +95,7 @@ impl AmqpConnection {
         })?;
         let (report, fault) = watch::channel(None);
         let (events, connection) = (connection.events_listener(), Arc::new(connection));
-        let renewal = renew_secret(connection.clone(), credentials, accepted);
+        let renewal = renew_secret(connection.clone(), login.clone(), credentials, accepted);
         let events = tokio::spawn(async move {
             tokio::select! {
                 biased;
@@ -235,6 +235,7 @@ fn uri(settings: &AmqpSettings, url: &Url, credentials: &Credentials) -> AMQPUri
 /// connection. Returns when the token has expired, or when the server refuses the secret.
 async fn renew_secret(
     connection: Arc<Connection>,
+    login: Login,
     mut in_use: Arc<Credentials>,
     mut accepted: watch::Receiver<Option<Arc<Credentials>>>,
 ) -> LinkFault {
@@ -242,7 +243,7 @@ async fn renew_secret(
         let next = tokio::select! {
             biased;
             Ok(()) = accepted.changed() => accepted.borrow().clone(),
-            () = in_use.expired() => return LinkFault::unavailable("the token has expired, and there is no new one"),
+            () = login.expired(&in_use) => return LinkFault::unavailable("the token has expired, and there is no new one"),
         };
         let Some(next) = next else { continue };
         if let Some(secret) = next.secret().filter(|it| Some(*it) != in_use.secret()) {

@@ -35,8 +35,8 @@ enum Unaccepted {
     /// The answer for the messages, with the status if there was a response.
     #[error("HTTP {}", .1.unwrap_or_default())]
     Answer(RequestAnswer, Option<StatusCode>),
-    /// The answer to a request with new credentials. nginx refuses a client certificate with this status, and many
-    /// applications refuse a signature with it. The old credentials show whether the message is the cause.
+    /// The answer to a request during a rotation. nginx refuses a client certificate with this status, and many
+    /// applications refuse a signature with it. The other credentials show whether the message is the cause.
     #[error("HTTP 400 Bad Request")]
     BadRequest(RequestAnswer),
     /// The connection has failed.
@@ -205,8 +205,7 @@ impl HttpSender {
                     return if status.is_success() {
                         Ok(answer)
                     } else if status == StatusCode::BAD_REQUEST
-                        && (self.login.has_fallback_for(&credentials)
-                            || self.signing.has_fallback_for(&signing))
+                        && (self.login.has_fallback() || self.signing.has_fallback())
                     {
                         Err(Unaccepted::BadRequest(answer))
                     } else {

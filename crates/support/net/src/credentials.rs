@@ -96,14 +96,6 @@ impl Credentials {
         self.presented.secret.as_ref()?.expires_at
     }
 
-    /// Completes at [`Self::expires_at`].
-    pub async fn expired(&self) {
-        match self.expires_at() {
-            Some(at) => tokio::time::sleep_until(at).await,
-            None => std::future::pending().await,
-        }
-    }
-
     /// The password for the proxy.
     pub const fn proxy_password(&self) -> Option<&Secret> {
         self.presented.proxy_password.as_ref()

@@ -332,7 +332,7 @@ impl ConnectContext {
             // Some brokers keep the connection after the token has expired, and refuse each message (I35).
             // A source stays connected for as long as its broker allows.
             let expired = async {
-                in_use.expired().await;
+                self.login.expired(&in_use).await;
                 self.role.until_publishes(true).await;
             };
             let next = tokio::select! {

@@ -232,17 +232,13 @@ routes:
 #[tokio::test]
 async fn the_same_token_again_needs_no_new_connection() {
     let issuer = bridge_testkit::systems::HttpApp::start().await;
-    let mut lifetimes = [r#""8.0""#, "600"].into_iter();
-    issuer.answer(move |_, _| {
-        let lifetime = lifetimes.next().unwrap_or("600");
-        format!("200 OK\n\n{{\"access_token\":\"same\",\"expires_in\":{lifetime}}}")
-    });
+    issuer.answer(|_, _| "200 OK\n\n{\"access_token\":\"same\",\"expires_in\":\"8.0\"}".to_owned());
     let (source, destination) = tokio::join!(Mosquitto::start(), Mosquitto::start());
     let url = format!("token_url: 'http://127.0.0.1:{}'", issuer.port());
     let oauth2 = format!("oauth2: {{ {url}, client_id: me, client_secret: pw }}");
     let config = TestConfig::between(source.url(), destination.url());
-    let bridge = Bridge::start(&config.plant("username: me").plant(oauth2)).await;
-    eventually("the token is renewed", || issuer.accepted().len() == 2).await;
+    let bridge = Bridge::start(&config.cloud("username: me").cloud(oauth2)).await;
+    eventually("its first lifetime is over", || issuer.accepted().len() > 2).await;
     cross(&source, &mut subscriber(destination.port()).await).await;
     assert_eq!(bridge.logged("session_keys_renewed"), 0);
 }

@@ -25,7 +25,7 @@ use crate::types::{DeadLetterDetail, MessageQuery, UnreadableEntry};
 /// The rest of an export. If it is dropped before its end, the client has disconnected, and the
 /// audit log says so.
 struct ExportStream {
-    _permit: tokio::sync::OwnedSemaphorePermit,
+    _permit: Option<tokio::sync::OwnedSemaphorePermit>,
     app: Arc<AppState>,
     /// `None` after the end is in the audit log.
     act: Option<AuditGuard>,
@@ -59,8 +59,11 @@ pub(crate) async fn export(
     query.end()?;
     input.require_known_binding(&app).await?;
     let filter = input.dead_letters(app.clock.wall(), &app.control)?;
-    let permit = app.limits.exports.clone().try_acquire_owned();
-    let permit = permit.map_err(|_| ControlError::Busy)?;
+    // No client on the network may lock out an operator at the local socket.
+    let permit = who
+        .has_token()
+        .then(|| app.limits.exports.clone().try_acquire_owned());
+    let permit = permit.transpose().map_err(|_| ControlError::Busy)?;
     let act = app.audit(&who, "export", FilterDisplay(&filter));
     let act = act.begin().await?;
     let mut left = ExportStream {

@@ -517,6 +517,16 @@ async fn a_new_secret_that_is_refused_with_400_falls_back_and_a_bad_message_is_s
             std::fs::write(&file, "new").unwrap();
         }
     }
+    // The server changes while the old secret is tried first.
+    app.answer(|head, _| {
+        let is_good = head.header("authorization") == Some("Bearer new");
+        if is_good { "200 OK" } else { "400 Bad Request" }.to_owned()
+    });
+    site.publish([RawPublish::new("t", "good")]).await;
+    let ledger = site
+        .until(|it| it.delivered + it.dead_letters > 2 * rounds)
+        .await;
+    assert_eq!(ledger.dead_letters, rounds);
 }
 
 #[tokio::test]

@@ -10,7 +10,7 @@ use std::time::Duration;
 use bridge_core::{BoxFuture, Timestamp};
 use parking_lot::Mutex;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, sleep_until};
 use tokio_rustls::rustls::ClientConfig;
 use tokio_util::either::Either;
 
@@ -82,6 +82,12 @@ impl Login {
             }
             Some(SecretSource::Given(_)) | None => None,
         };
+        // A password must not be sent as a token, nor a token as a password.
+        if let Some((worked, earlier)) = state.fallback.worked.as_mut().zip(earlier)
+            && earlier.0.tokens.is_some() != tokens.is_some()
+        {
+            worked.secret = None;
+        }
         Self(Arc::new(LoginParts {
             source,
             tokens,
@@ -148,7 +154,7 @@ impl Login {
     pub fn attempts(&self) -> BoxFuture<'_, Result<LoginAttempts, KeyError>> {
         Box::pin(async {
             let token = match &self.0.tokens {
-                // After a reload, the secret of the earlier settings may still work.
+                // After a reload, the token of the earlier settings may still be valid.
                 Some(tokens) => Some(tokens.get().await.or_else(|error| {
                     let worked = self
                         .0
@@ -224,10 +230,30 @@ impl Login {
         }
     }
 
-    /// Whether a part of these credentials is new, and its predecessor can be tried in its place.
-    pub fn has_fallback_for(&self, credentials: &Credentials) -> bool {
-        let fallback = &self.0.state.lock().fallback;
-        fallback.order(&credentials.presented, Instant::now()).len() > 1
+    /// Completes when the token `in_use` has expired. Its server may return it again with a later expiry.
+    pub async fn expired(&self, in_use: &Credentials) {
+        let mut expiry = in_use.expires_at();
+        while let Some(at) = expiry {
+            sleep_until(at).await;
+            let latest = self.0.tokens.as_ref().and_then(TokenCache::latest);
+            let same = latest.filter(|token| Some(&token.value) == in_use.secret());
+            expiry = same.and_then(|token| token.expires_at);
+            if expiry <= Some(at) {
+                return;
+            }
+        }
+        std::future::pending::<()>().await;
+    }
+
+    /// Whether there are several credentials to try, because a new part has not worked yet.
+    pub fn has_fallback(&self) -> bool {
+        let token = self.0.tokens.as_ref().and_then(TokenCache::latest);
+        let state = self.0.state.lock();
+        state
+            .fallback
+            .order(&state.newest(token), Instant::now())
+            .len()
+            > 1
     }
 
     /// Records that the server has accepted these credentials.

@@ -290,7 +290,7 @@ async fn what_was_read_is_not_shown() {
 }
 
 #[tokio::test]
-async fn a_password_stays_in_use_after_a_reload_to_a_token_server_that_is_away() {
+async fn a_password_is_not_sent_as_a_token_after_a_reload_to_a_token_server_that_is_away() {
     let (_folder, _, earlier) = with_file("old");
     log_in(&earlier, "old").await.1.unwrap();
     let away = bridge_testkit::PortLease::take();
@@ -307,6 +307,6 @@ async fn a_password_stays_in_use_after_a_reload_to_a_token_server_that_is_away()
         ..CredentialSource::default()
     };
     let login = Login::after(source, Some(&earlier));
-    log_in(&login, "old").await.1.unwrap();
+    assert_eq!(log_in(&login, "old").await.0, [""; 0]);
     assert!(matches!(login.faults()[..], [RenewalFault::NoToken(_)]));
 }
