@@ -16,17 +16,18 @@ const READ_AGAIN: Duration = Duration::from_secs(2);
 
 /// A secret that lets a client in. It never falls back to an old value, so it ends with its file.
 #[derive(Default)]
-pub(crate) struct ExpectedSecret(Mutex<Option<(Result<Secret, KeyError>, Instant)>>);
+pub(crate) struct ExpectedSecret(Mutex<Option<(Secret, Instant)>>);
 
 impl ExpectedSecret {
     pub(crate) async fn get(&self, password: &Password) -> Result<Secret, KeyError> {
         let mut latest = self.0.lock().await;
         if let Some((secret, _)) = latest.as_ref().filter(|(_, at)| at.elapsed() < READ_AGAIN) {
-            return secret.clone();
+            return Ok(secret.clone());
         }
-        let secret = password.read().await;
+        *latest = None;
+        let secret = password.read().await?;
         *latest = Some((secret.clone(), Instant::now()));
-        secret
+        Ok(secret)
     }
 }
 

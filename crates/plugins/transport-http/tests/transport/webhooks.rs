@@ -135,7 +135,6 @@ async fn wrong_tokens_are_logged_and_slowed_and_the_right_one_still_works() {
 }
 
 #[tokio::test]
-#[ignore = "long suite: it waits 10 s until the files are read again"]
 async fn a_source_refuses_everybody_while_the_file_of_its_secret_is_gone() {
     let signature = "sha256=757107ea0eb2509fc211221cce984b8a37570b6d7586c22c46f4379c8b043e17";
     let refuses = async |fields: &str, secret: &str, header: (&str, &str)| {
