@@ -18,7 +18,7 @@ jobs:
       image: rust:1-bookworm
       # An overlay cannot keep its changes on the overlay of the container.
       options: --privileged --init --volume /tmp
-    timeout-minutes: 180
+    timeout-minutes: 300
     steps:
       - uses: actions/checkout@v4
       - name: The tag names the version
@@ -26,9 +26,15 @@ jobs:
       - uses: taiki-e/install-action@v2
         with:
           tool: mdbook
+      # It installs the brokers for the training of the program.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - name: Cross compilers, and the programs that try the packages
         run: |
           rustup target add {x86_64,aarch64}-unknown-linux-musl armv7-unknown-linux-musleabihf
+          rustup component add llvm-tools
           dpkg --add-architecture arm64
           dpkg --add-architecture armhf
           apt-get update

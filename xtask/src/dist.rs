@@ -1,6 +1,7 @@
 //! Everything that is published for a release: `cargo xtask dist` writes it to `target/packages`.
 
 mod image;
+mod pgo;
 mod sbom;
 mod tree;
 mod trial;
@@ -164,11 +165,31 @@ fn require_standard_library(target: &str) -> Result<()> {
     Ok(())
 }
 
-/// Builds the service for `target`, without symbols.
+/// Builds the service for `target`, without symbols. A program that runs on this machine is trained first.
 fn build(target: &str, report: &mut Report) -> Result<Build> {
+    let profile = runs_here(target).then(|| pgo::profile(target, report));
+    let profile = profile.transpose()?;
+    report.run(cargo_build(
+        target,
+        profile.as_deref().map(|it| ("use", it)),
+    )?)?;
+    Ok(Build {
+        target: target.to_owned(),
+        path: root().join(format!("target/{target}/dist/mqtt-bridge")),
+    })
+}
+
+/// The command that builds the service for `target`. `pgo` has the end of the name of an option
+/// `-Cprofile-…` of rustc, and its path.
+fn cargo_build(target: &str, pgo: Option<(&str, &Path)>) -> Result<TaskStep> {
     let features = FEATURES.join(" ");
     let arguments = format!("build --locked --package mqtt-bridge {features} --profile dist");
     let mut step = TaskStep::cargo("build", &format!("{arguments} --target {target}"));
+    if let Some((option, path)) = pgo {
+        // RUSTFLAGS would replace the flags in `.cargo/config.toml`. A JSON string is also valid in TOML.
+        let flag = serde_json::Value::from(format!("-Cprofile-{option}={}", path.display()));
+        step = step.args(["--config", &format!("target.{target}.rustflags=[{flag}]")]);
+    }
     setup::provide(setup::BUILD)?;
     let cpu = target.split('-').next().unwrap_or_default();
     // The names of the cross compilers: `aarch64-linux-gnu-gcc`, but `arm-linux-gnueabihf-gcc`.
@@ -198,11 +219,7 @@ fn build(target: &str, report: &mut Report) -> Result<Build> {
         );
     }
     // The script `configure` of librdkafka reads only `CC`.
-    report.run(step.env("CC", &compiler).env("HOST_CC", "cc"))?;
-    Ok(Build {
-        target: target.to_owned(),
-        path: root().join(format!("target/{target}/dist/mqtt-bridge")),
-    })
+    Ok(step.env("CC", &compiler).env("HOST_CC", "cc"))
 }
 
 /// The manual and the completion scripts, by their paths in the archive. The program writes them
@@ -260,10 +277,14 @@ fn debian_package(target: &str, report: &mut Report) -> Result<Vec<u8>> {
     read(package.path())
 }
 
-/// Builds the static program of the packages for this machine, and returns its path.
-pub fn static_program() -> Result<PathBuf> {
-    let target = format!("{}-unknown-linux-musl", std::env::consts::ARCH);
-    require_standard_library(&target)?;
+/// Builds the program of the packages for this machine, and returns its path. That is the static program, or
+/// else, if Rust has no standard library for that here, the one that uses the C library of this machine.
+pub fn program() -> Result<PathBuf> {
+    let mut target = format!("{}-unknown-linux-musl", std::env::consts::ARCH);
+    if let Err(error) = require_standard_library(&target) {
+        target = host()?;
+        eprintln!("note: building for {target} in place of the static program ({error})");
+    }
     Ok(build(&target, &mut Report::new(false))?.path)
 }
 

@@ -22,6 +22,7 @@ mod relay;
 mod report;
 pub(crate) mod stats;
 mod suite;
+mod training;
 mod usage;
 
 use std::path::PathBuf;
@@ -30,7 +31,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 use clap::{Args, Subcommand, value_parser};
 use serde_json::Value;
-use xtask::setup;
+use xtask::{dist, setup};
 
 use contender::{Contender, Entrant, OtherBuild};
 use course::Course;
@@ -83,6 +84,9 @@ struct LoadArgs {
     /// The QoS of the messages. QoS 2 needs Mosquitto as brokers
     #[arg(long, default_value_t = 1, value_parser = value_parser!(u8).range(1..=2))]
     qos: u8,
+    /// Use TLS to the destination. Needs Mosquitto as brokers
+    #[arg(long)]
+    tls: bool,
     /// The size of a payload in bytes
     #[arg(long, default_value_t = 256, value_parser = value_parser!(u32).range(16..=1 << 20))]
     payload: u32,
@@ -111,11 +115,10 @@ struct SetupArgs {
     /// The folder for the journal. It has to be on a real disk [default: target/bench]
     #[arg(long, value_name = "FOLDER")]
     data_dir: Option<PathBuf>,
-    /// Measure this binary, and do not build one
+    /// Measure this program. Otherwise the program of the packages is built, which takes about an hour on two cores
     #[arg(long, value_name = "FILE")]
     bridge: Option<PathBuf>,
-    /// Measure another build beside the present one: a file, a git revision, or `static` for the
-    /// program of the packages. Can be given more than once
+    /// Measure another build beside the present one: a file or a git revision. Can be given more than once
     #[arg(long, value_name = "BUILD")]
     compare: Vec<String>,
     /// Wait until other processes use at most this share of the CPUs, in percent. Repeat a run if
@@ -130,6 +133,9 @@ enum What {
     Journal(journal::JournalArgs),
     /// Measure lists of a million dead letters, and live messages while a job moves 100,000
     DeadLetters,
+    /// Pass the traffic of the training through a program. `cargo xtask dist` calls this
+    #[command(hide = true)]
+    Train { program: PathBuf },
     /// Run the relay of a measurement
     #[command(hide = true)]
     Relay(relay::RelayArgs),
@@ -140,7 +146,7 @@ pub(crate) fn run(args: &BenchArgs) -> Result<()> {
     match &args.what {
         Some(What::DeadLetters) => return build::dead_letters(),
         Some(What::Relay(args)) => return relay::run(args),
-        Some(What::Journal(_)) | None => {}
+        Some(What::Journal(_) | What::Train { .. }) | None => {}
     }
     if cfg!(debug_assertions) {
         // A debug build of the load generator would take too much CPU away from the contenders.
@@ -148,6 +154,16 @@ pub(crate) fn run(args: &BenchArgs) -> Result<()> {
     }
     let reports = match (&args.what, &args.load) {
         (Some(What::Journal(args)), _) => return journal::run(args),
+        (Some(What::Train { program }), _) => {
+            let setup = SetupArgs {
+                rounds: 1,
+                data_dir: None,
+                bridge: Some(program.clone()),
+                compare: Vec::new(),
+                quiet: None,
+            };
+            return measure(&setup, &training::loads()).map(drop);
+        }
         (_, Some(load)) => measure(&args.setup, &loads(load)?)?,
         (_, None) => measure(&args.setup, &suite::loads())?,
     };
@@ -185,8 +201,8 @@ fn loads(args: &LoadArgs) -> Result<Vec<(Load, Vec<Contender>)>> {
     {
         bail!("--routes, --fan-out and --steps need --brokers minimal");
     }
-    if args.qos == 2 && args.brokers == BrokerKind::Minimal {
-        bail!("the minimal brokers have no QoS 2: leave out --brokers minimal");
+    if (args.qos == 2 || args.tls) && args.brokers == BrokerKind::Minimal {
+        bail!("the minimal brokers have no QoS 2 and no TLS: leave out --brokers minimal");
     }
     let load = |&window: &u16| {
         let most = args.rtt.map(|_| MOST_WINDOWS * u64::from(window));
@@ -201,6 +217,7 @@ fn loads(args: &LoadArgs) -> Result<Vec<(Load, Vec<Contender>)>> {
             fan_out: args.fan_out,
             steps: args.steps,
             qos: args.qos,
+            tls: args.tls,
         };
         let able = contenders.iter().filter(|it| it.can_run(load));
         let able: Vec<_> = able.copied().collect();
@@ -216,10 +233,7 @@ fn loads(args: &LoadArgs) -> Result<Vec<(Load, Vec<Contender>)>> {
 fn measure(setup: &SetupArgs, loads: &[(Load, Vec<Contender>)]) -> Result<Vec<Report>> {
     setup::require(&setup::named(&["Mosquitto", "newer brokers"]))?;
     let data_dir = build::data_dir(setup.data_dir.as_deref())?;
-    let bridge = setup
-        .bridge
-        .clone()
-        .map_or_else(build::bridge_as_packaged, Ok)?;
+    let bridge = setup.bridge.clone().map_or_else(dist::program, Ok)?;
     let others = setup.compare.iter().map(|name| {
         let (name, program) = build::other(name)?;
         Ok(OtherBuild { name, program })

@@ -1,4 +1,4 @@
-//! Builds the binary that is measured, and finds the folder for its journal.
+//! Builds the load generator and earlier revisions of the bridge, and finds the folder for its journal.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -6,7 +6,6 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, bail};
 
-use xtask::dist;
 use xtask::step::{output, root};
 
 /// The `f_type` of a tmpfs, see statfs(2). A tmpfs is in memory, so syncing it costs nothing.
@@ -43,23 +42,15 @@ pub(crate) fn dead_letters() -> Result<()> {
     Ok(())
 }
 
-/// Builds the bridge with the profile of the packages, and returns its path.
-pub(crate) fn bridge_as_packaged() -> Result<PathBuf> {
-    optimized(cargo().current_dir(root()))
-}
-
-/// The name and the program of another build: a file, `static`, or a git revision.
+/// The name and the program of another build: a file, or a git revision.
 pub(crate) fn other(build: &str) -> Result<(String, PathBuf)> {
     let path = Path::new(build);
     if let Some(name) = path.file_name().filter(|_| path.is_file()) {
         return Ok((name.to_string_lossy().into(), fs::canonicalize(path)?));
     }
-    if build == "static" {
-        return Ok((build.to_owned(), dist::static_program()?));
-    }
     let git = |arguments: &[&str]| output(Command::new("git").args(arguments).current_dir(root()));
     let commit = git(&["rev-parse", "--verify", &format!("{build}^{{commit}}")])
-        .with_context(|| format!("{build} is neither a file nor a git revision nor `static`"))?;
+        .with_context(|| format!("{build} is neither a file nor a git revision"))?;
     let commit = String::from_utf8(commit.stdout)?;
     let folder = root().join("target/revisions").join(commit.trim());
     // The files get the time of their commit, so cargo builds a revision only once.
@@ -70,6 +61,7 @@ pub(crate) fn other(build: &str) -> Result<(String, PathBuf)> {
     Ok((build.to_owned(), program))
 }
 
+/// Builds a revision with only MQTT, and without a training.
 fn optimized(cargo: &mut Command) -> Result<PathBuf> {
     let output = cargo
         .args(["build", "--profile", "dist", "--bins"])

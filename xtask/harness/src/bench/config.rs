@@ -1,7 +1,7 @@
 //! The configuration of the brokers and of the contenders. All have the same limits.
 
 use std::fmt::Write as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use bridge_testkit::{Mosquitto, MosquittoBuilder};
@@ -11,11 +11,13 @@ use super::message::STEPS;
 
 /// The brokers of a contender.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Way {
+pub(super) struct Way<'a> {
     /// The port of the source broker on 127.0.0.1.
     pub(super) source: u16,
     /// The port of the destination broker on 127.0.0.1.
     pub(super) destination: u16,
+    /// If that port has TLS: the certificate of its authority.
+    pub(super) ca_file: Option<&'a Path>,
     pub(super) load: Load,
 }
 
@@ -31,7 +33,7 @@ pub(super) fn broker(window: u16) -> MosquittoBuilder {
 }
 
 /// A broker whose own bridge reads from the source broker and writes to the destination broker.
-pub(super) fn bridging(way: Way) -> MosquittoBuilder {
+pub(super) fn bridging(way: Way<'_>) -> MosquittoBuilder {
     let destination = |n| (format!("destination-{n}"), way.destination, "out");
     (0..way.load.fan_out)
         .map(destination)
@@ -39,30 +41,36 @@ pub(super) fn bridging(way: Way) -> MosquittoBuilder {
         .fold(
             broker(way.load.window),
             |builder, (name, port, direction)| {
-                builder
+                let builder = builder
                     .config_line(format!("connection {name}"))
                     .config_line(format!("address 127.0.0.1:{port}"))
                     .config_line(format!("topic {FILTER} {direction} {}", way.load.qos))
                     .config_line("bridge_protocol_version mqttv50")
                     .config_line("cleansession false")
-                    .config_line("notifications false")
+                    .config_line("notifications false");
+                match way.ca_file.filter(|_| direction == "out") {
+                    Some(file) => builder.config_line(format!("bridge_cafile {}", file.display())),
+                    None => builder,
+                }
             },
         )
 }
 
 /// The settings for the configuration file of our bridge.
-pub(super) struct BridgeConfig {
+pub(super) struct BridgeConfig<'a> {
     pub(super) data_dir: PathBuf,
-    pub(super) way: Way,
+    pub(super) way: Way<'a>,
     pub(super) delivery: &'static str,
     /// The lines about the trail and the archive.
     pub(super) recording: &'static str,
     /// Further fields of each destination session, with a comma before each.
     pub(super) destination: &'static str,
+    /// Whether the file declares the window of the source.
+    pub(super) declares_window: bool,
     pub(super) monitor: u16,
 }
 
-impl BridgeConfig {
+impl BridgeConfig<'_> {
     pub(super) fn yaml(&self) -> Result<String> {
         let Self {
             data_dir,
@@ -70,22 +78,35 @@ impl BridgeConfig {
             delivery,
             recording,
             destination,
+            declares_window,
             monitor,
         } = self;
         let (window, bindings) = (way.load.window, 0..way.load.fan_out);
-        // A JSON string is always a valid YAML string.
-        let data_dir = data_dir.to_str().context("the data folder is not UTF-8")?;
-        let data_dir = serde_json::Value::from(data_dir);
+        let data_dir = quoted(data_dir)?;
         let mut yaml = format!("bridge: {{ id: bench }}\ndata_dir: {data_dir}\nsessions:\n");
-        let destinations = bindings
-            .clone()
-            .map(|n| (format!("destination-{n}"), way.destination, *destination));
-        for (name, port, more) in destinations.chain([("source".to_owned(), way.source, "")]) {
+        let (scheme, tls) = match way.ca_file {
+            Some(file) => ("mqtts", format!(", tls: {{ ca_file: {} }}", quoted(file)?)),
+            None => ("mqtt", String::new()),
+        };
+        let to = format!(
+            "url: \"{scheme}://127.0.0.1:{}\"{tls}{destination}",
+            way.destination
+        );
+        let mut from = format!("url: \"mqtt://127.0.0.1:{}\"", way.source);
+        if *declares_window {
+            // These brokers count only messages.
+            let _ = write!(
+                from,
+                ", source_window: {{ messages: {window}, bytes: 1 GiB }}"
+            );
+        }
+        let destinations = bindings.clone().map(|n| (format!("destination-{n}"), &to));
+        for (name, fields) in destinations.chain([("source".to_owned(), &from)]) {
             // Writing into a String cannot fail.
             let _ = writeln!(
                 yaml,
-                "  {name}: {{ url: \"mqtt://127.0.0.1:{port}\", client_id: bench-{name}, \
-                 max_in_flight: {window}, receive_maximum: {window}{more} }}"
+                "  {name}: {{ {fields}, client_id: bench-{name}, \
+                 max_in_flight: {window}, receive_maximum: {window} }}"
             );
         }
         yaml.push_str("routes:\n");
@@ -111,6 +132,14 @@ impl BridgeConfig {
     }
 }
 
+/// A path as a JSON string, which is always a valid YAML string.
+fn quoted(path: &Path) -> Result<serde_json::Value> {
+    let text = path.to_str();
+    Ok(text
+        .with_context(|| format!("{} is not UTF-8", path.display()))?
+        .into())
+}
+
 #[cfg(test)]
 mod tests {
     use super::super::generator::Generator;
@@ -130,6 +159,7 @@ mod tests {
         let way = Way {
             source: source.port(),
             destination: destination.port(),
+            ca_file: None,
             load,
         };
         let between = bridging(way).start().await;

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use bridge_testkit::{BridgeProcess, Mosquitto, PortLease};
 use clap::ValueEnum;
 
@@ -21,6 +21,8 @@ pub(super) enum Contender {
     Archived,
     /// The live path with eight connections to the destination
     Connections,
+    /// The live path with a declared `source_window`
+    DeclaredWindow,
     /// Our bridge with `outbox`: every message goes through the journal
     Outbox,
     /// Mosquitto's built-in bridge, in a broker that does nothing else
@@ -59,11 +61,12 @@ pub(super) enum Running {
 
 impl Contender {
     /// All contenders, in the order in which they run.
-    pub(super) const ALL: [Self; 7] = [
+    pub(super) const ALL: [Self; 8] = [
         Self::Live,
         Self::Untrailed,
         Self::Archived,
         Self::Connections,
+        Self::DeclaredWindow,
         Self::Outbox,
         Self::Mosquitto,
         Self::Relay,
@@ -74,11 +77,11 @@ impl Contender {
         !matches!(self, Self::Mosquitto | Self::Relay)
     }
 
-    /// Only our bridge has steps, and the relay has only one destination and QoS 1.
+    /// Only our bridge has steps, and the relay has only one destination, QoS 1 and no TLS.
     pub(super) const fn can_run(self, load: Load) -> bool {
         match self {
             Self::Mosquitto => !load.steps,
-            Self::Relay => !load.steps && load.fan_out == 1 && load.qos == 1,
+            Self::Relay => !load.steps && load.fan_out == 1 && load.qos == 1 && !load.tls,
             _ => true,
         }
     }
@@ -90,6 +93,7 @@ impl Contender {
             Self::Untrailed => "without trail",
             Self::Archived => "with archive",
             Self::Connections => "8 connections",
+            Self::DeclaredWindow => "declared window",
             Self::Outbox => "outbox",
             Self::Mosquitto => "mosquitto",
             Self::Relay => "relay",
@@ -98,11 +102,18 @@ impl Contender {
 
     /// Starts the process. `bridge` is the binary of our bridge, `data_dir` the folder for
     /// journals.
-    pub(super) async fn start(self, way: Way, bridge: &Path, data_dir: &Path) -> Result<Running> {
+    pub(super) async fn start(
+        self,
+        way: Way<'_>,
+        bridge: &Path,
+        data_dir: &Path,
+    ) -> Result<Running> {
         let delivery = match self {
-            Self::Live | Self::Untrailed | Self::Archived | Self::Connections => {
-                "store_and_forward"
-            }
+            Self::Live
+            | Self::Untrailed
+            | Self::Archived
+            | Self::Connections
+            | Self::DeclaredWindow => "store_and_forward",
             Self::Outbox => "outbox",
             Self::Mosquitto => return Ok(Running::Mosquitto(bridging(way).start().await)),
             Self::Relay => return relay(way),
@@ -123,6 +134,7 @@ impl Contender {
                 Self::Connections => ", connections: 8",
                 _ => "",
             },
+            declares_window: self == Self::DeclaredWindow,
             monitor: port.port(),
         };
         let file = folder.path().join("bridge.yaml");
@@ -146,8 +158,12 @@ impl Entrant {
     /// The contenders, and after each one that is our bridge its other builds.
     pub(super) fn all(contenders: &[Contender], builds: &[OtherBuild]) -> Vec<Self> {
         let of = |&contender: &Contender| {
-            // Version 0.1.0 does not know `connections`.
-            let is_compared = contender.is_ours() && contender != Contender::Connections;
+            // Earlier versions do not know these two settings.
+            let is_new = matches!(
+                contender,
+                Contender::Connections | Contender::DeclaredWindow
+            );
+            let is_compared = contender.is_ours() && !is_new;
             let others = builds.iter().filter(move |_| is_compared);
             let builds = [None].into_iter().chain(others.cloned().map(Some));
             builds.map(move |build| Self { contender, build })
@@ -182,6 +198,20 @@ impl Running {
         .context("the process has ended")
     }
 
+    /// Ends the contender. Our bridge stops in order, because only then does it write the counts of a training.
+    pub(super) async fn stop(mut self) -> Result<()> {
+        if let Self::Bridge { process, .. } = &mut self {
+            process.sigterm();
+            let status = process.wait().await;
+            ensure!(
+                status.success(),
+                "the stop has failed ({status}):\n{}",
+                process.output()
+            );
+        }
+        Ok(())
+    }
+
     pub(super) fn log(&self) -> String {
         match self {
             Self::Bridge { process, .. } | Self::Relay(process) => process.output(),
@@ -191,7 +221,7 @@ impl Running {
 }
 
 /// Starts this program again as a relay.
-fn relay(way: Way) -> Result<Running> {
+fn relay(way: Way<'_>) -> Result<Running> {
     let program = std::env::current_exe().context("cannot find this program")?;
     let process = BridgeProcess::builder(program)
         .args(["bench", "relay"])

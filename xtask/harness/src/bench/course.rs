@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
-use bridge_testkit::{Mosquitto, Proxy};
+use bridge_testkit::{CertificateAuthority, Mosquitto, Proxy};
 
 use super::config::Way;
 use super::config::broker;
@@ -34,19 +34,28 @@ enum BrokerPair {
 }
 
 impl BrokerPair {
-    async fn start(load: Load) -> Result<Self> {
+    /// With an `authority`, the destination also has a port with TLS.
+    async fn start(load: Load, authority: Option<&CertificateAuthority>) -> Result<Self> {
         Ok(match load.brokers {
             BrokerKind::Mosquitto => {
-                let start = || broker(load.window).start();
-                Self::Mosquitto(Box::new([start().await, start().await]), None)
+                let (source, mut destination) = (broker(load.window), broker(load.window));
+                if let Some(authority) = authority {
+                    destination = destination.tls(&authority.server());
+                }
+                let both = [source.start().await, destination.start().await];
+                Self::Mosquitto(Box::new(both), None)
             }
             BrokerKind::Minimal => Self::Minimal(MinimalBrokers::start(load)?),
         })
     }
 
-    /// The ports of the source and of the destination.
-    fn ports(&self) -> [u16; 2] {
+    /// The ports of the source and of the destination, for the contender.
+    fn ports(&self, load: Load) -> [u16; 2] {
         match self {
+            Self::Mosquitto(both, _) if load.tls => {
+                let [source, destination] = &**both;
+                [source.port(), destination.tls_port()]
+            }
             Self::Mosquitto(both, _) => both.each_ref().map(Mosquitto::port),
             Self::Minimal(both) => [both.source_port, both.destination_port],
         }
@@ -88,12 +97,15 @@ impl Course {
     /// Does one run with new brokers. Returns its results and the name of the brokers.
     pub(super) async fn run(&self, entrant: &Entrant) -> Result<(Figures, String)> {
         let (load, messages) = (self.load, self.load.messages);
-        let mut pair = BrokerPair::start(load).await?;
-        let [source, destination] = pair.ports();
+        let authority = load.tls.then(CertificateAuthority::new);
+        let ca_file = authority.as_ref().map(CertificateAuthority::certificate);
+        let mut pair = BrokerPair::start(load, authority.as_ref()).await?;
+        let [source, destination] = pair.ports(load);
         let line = self.line(destination).await;
         let way = Way {
             source,
             destination: line.as_ref().map_or(destination, Proxy::port),
+            ca_file: ca_file.as_deref(),
             load,
         };
         let build = entrant.build.as_ref();
@@ -123,6 +135,7 @@ impl Course {
         let figures = crossed.await.map_err(|error: anyhow::Error| {
             error.context(format!("output of the process:\n{}", running.log()))
         })?;
+        running.stop().await?;
         Ok((figures, pair.name()))
     }
 

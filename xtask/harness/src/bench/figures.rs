@@ -18,10 +18,12 @@ pub(super) struct Figures {
     pub(super) switches: f64,
     /// The bytes that the contender has written to disk, per message.
     pub(super) disk: f64,
-    /// The largest memory use of the contender, in MiB.
+    /// The largest memory use of the contender, without the pages of its program, in MiB.
     pub(super) memory: f64,
-    /// Its memory use when it is idle again, in MiB.
+    /// The same when it is idle again.
     pub(super) memory_after: f64,
+    /// The pages of its program file and its libraries that are in memory, in MiB.
+    pub(super) program_pages: f64,
     /// The median and the 99th percentile of the time from publishing to arrival, in ms.
     pub(super) latency_p50: f64,
     pub(super) latency_p99: f64,
@@ -50,6 +52,7 @@ impl Figures {
         let messages = messages as f64;
         let micros = |time: Duration| time.as_secs_f64() * 1e6 / messages;
         let millis = |time: Duration| time.as_secs_f64() * 1e3;
+        let mib = |bytes: u64| bytes as f64 / f64::from(1 << 20);
         // The count can decrease, because ended threads are no longer counted.
         let switches = after.switches.saturating_sub(before.switches);
         let disk = after.disk_bytes.saturating_sub(before.disk_bytes);
@@ -58,8 +61,10 @@ impl Figures {
             cpu: micros(after.cpu.saturating_sub(before.cpu)),
             switches: switches as f64 / messages,
             disk: disk as f64 / messages,
-            memory: after.peak_memory as f64 / f64::from(1 << 20),
-            memory_after: after.memory as f64 / f64::from(1 << 20),
+            // The kernel has no peak of this part alone. Pages that the run adds count as own memory.
+            memory: mib(after.peak_memory.saturating_sub(before.program_pages)),
+            memory_after: mib(after.memory.saturating_sub(after.program_pages)),
+            program_pages: mib(after.program_pages),
             latency_p50: millis(timings.percentile(50)),
             latency_p99: millis(timings.percentile(99)),
             start: millis(start),
@@ -95,8 +100,9 @@ mod tests {
             cpu: Duration::from_millis(cpu),
             disk_bytes,
             switches,
-            peak_memory: 3 << 20,
-            memory: 2 << 20,
+            peak_memory: 8 << 20,
+            memory: 7 << 20,
+            program_pages: 5 << 20,
         };
         let timings = Timings {
             took: Duration::from_secs(2),
@@ -113,6 +119,7 @@ mod tests {
             "     500 messages/s  20.00 µs CPU/message   0.25 switches/message   400 disk \
              bytes/message     3 MiB  (other processes: 12 % of the CPUs)"
         );
+        assert_eq!((figures.memory_after, figures.program_pages), (2.0, 5.0));
         assert!((figures.brokers - 50.0).abs() < 1e-9, "{figures:?}");
     }
 }

@@ -47,6 +47,8 @@ pub(super) struct Load {
     pub(super) steps: bool,
     /// The QoS from the publisher to the destination broker: 1 or 2. The receiver always uses QoS 1.
     pub(super) qos: u8,
+    /// Whether the contender uses TLS to the destination.
+    pub(super) tls: bool,
 }
 
 impl Load {
@@ -62,6 +64,7 @@ impl Load {
         fan_out: 1,
         steps: false,
         qos: 1,
+        tls: false,
     };
 
     /// The number of topics. The messages take them in turn.

@@ -13,14 +13,15 @@ use super::stats::{Spread, grouped};
 /// A column: its title with the unit, its key in JSON, its decimals, and how to get its value.
 type Column = (&'static str, &'static str, usize, fn(&Figures) -> f64);
 
-const COLUMNS: [Column; 11] = [
+const COLUMNS: [Column; 12] = [
     ("messages/s", "messages_per_second", 0, |f| f.rate),
     ("CPU µs/message", "cpu_us_per_message", 2, |f| f.cpu),
     ("switches/message", "context_switches_per_message", 2, |f| {
         f.switches
     }),
     ("disk B/message", "disk_bytes_per_message", 0, |f| f.disk),
-    ("memory MiB", "peak_memory_mib", 0, |f| f.memory),
+    ("own MiB", "peak_own_memory_mib", 1, |f| f.memory),
+    ("program MiB", "program_pages_mib", 0, |f| f.program_pages),
     ("brokers µs", "brokers_cpu_us_per_message", 1, |f| {
         f.brokers
     }),
@@ -36,7 +37,7 @@ const ELSEWHERE: Column = ("elsewhere %", "cpu_elsewhere_percent", 0, |f| f.else
 /// If other processes use more than this share of the CPUs, in percent, the rates are not reliable.
 const DISTURBED: f64 = 5.0;
 /// How many of the columns the table shows.
-const SHOWN: usize = 9;
+const SHOWN: usize = 10;
 /// For how many of the columns ratios are calculated.
 const COMPARED: usize = 3;
 /// The contenders with which all others are compared, and the keys of the ratios in JSON.
@@ -51,6 +52,7 @@ pub(super) const NOTES: &str = "
 The numbers are the median (min–max) of all rounds. A ratio compares two contenders in the same round.
 CPU (user and kernel time) and context switches are only those of the contender. Every message arrived
 once, and in the order of its topic.
+own MiB: the peak of its memory, without the pages of the program file and its libraries (program MiB).
 p50, p99: the time from publishing to arrival. Without --rate, it is mostly the wait in a full window.
 start ms: the CPU time of the contender until it is ready.
 brokers µs: the CPU time per message of the two brokers together. If it is the same for all contenders,
@@ -151,6 +153,9 @@ impl Report {
         if (routes, fan_out) != (1, 1) {
             let _ = write!(text, "routes: {routes}, bindings of each: {fan_out}, ");
         }
+        if self.load.tls {
+            text += "TLS to the destination, ";
+        }
         if self.load.steps {
             text += "a filter and a transform, ";
         }
@@ -209,6 +214,7 @@ impl Report {
             "fan_out": self.load.fan_out,
             "steps": self.load.steps,
             "qos": self.load.qos,
+            "tls": self.load.tls,
             "brokers": self.broker,
             "contenders": contenders.collect::<Value>(),
         })
@@ -321,6 +327,7 @@ mod tests {
             disk: 300.0,
             memory: 12.0,
             memory_after: 10.0,
+            program_pages: 14.0,
             latency_p50: 0.1,
             latency_p99: 0.5,
             start: 20.0,

@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 
 use super::contender::Contender::{
-    self, Archived, Connections, Live, Mosquitto, Outbox, Relay, Untrailed,
+    self, Archived, Connections, DeclaredWindow, Live, Mosquitto, Outbox, Relay, Untrailed,
 };
 use super::contender::Entrant;
 use super::figures::Figures;
@@ -57,7 +57,7 @@ const MEASURES: [Measure; 4] = [
     ("rate", true, |f| f.rate),
     ("CPU", false, |f| f.cpu),
     ("p99 latency", false, |f| f.latency_p99),
-    ("peak memory", false, |f| f.memory),
+    ("own memory", false, |f| f.memory),
 ];
 
 /// The report of each load, with its name.
@@ -149,8 +149,8 @@ fn summary(results: &Results<'_>) -> String {
 
 fn figures(results: &Results<'_>) -> String {
     let mut text = "## All figures\n\n\
-         | load | contender | messages/s | CPU µs/message | p50 ms | p99 ms | start, CPU ms | peak memory MiB | afterwards MiB |\n\
-         |---|---|--:|--:|--:|--:|--:|--:|--:|\n".to_owned();
+         | load | contender | messages/s | CPU µs/message | p50 ms | p99 ms | start, CPU ms | own memory MiB | afterwards MiB | program pages MiB |\n\
+         |---|---|--:|--:|--:|--:|--:|--:|--:|--:|\n".to_owned();
     for (load, entrant, rounds) in rows(results) {
         let cell = |precision, read| grouped(median(rounds, read), precision);
         let cells = [
@@ -159,8 +159,9 @@ fn figures(results: &Results<'_>) -> String {
             cell(2, |f| f.latency_p50),
             cell(2, |f| f.latency_p99),
             cell(0, |f| f.start),
-            cell(0, |f| f.memory),
-            cell(0, |f| f.memory_after),
+            cell(1, |f| f.memory),
+            cell(1, |f| f.memory_after),
+            cell(0, |f| f.program_pages),
         ];
         let _ = writeln!(text, "| {load} | {entrant} | {} |", cells.join(" | "));
     }
@@ -180,7 +181,7 @@ fn ratios(results: &Results<'_>) -> String {
                 same if entrant.build.is_some() => (same.into(), entrant),
                 Live => continue,
                 Untrailed | Mosquitto | Relay => (Live.into(), entrant),
-                Archived | Connections | Outbox => (entrant, Live.into()),
+                Archived | Connections | DeclaredWindow | Outbox => (entrant, Live.into()),
             };
             let cells = MEASURES.map(|(.., read)| {
                 let ratio = ratio(report.of(&ours), report.of(&theirs), read);
@@ -230,7 +231,7 @@ mod tests {
         let results: Vec<_> = LOADS.iter().map(|(name, ..)| *name).zip(&reports).collect();
         let text = text(&results);
         for line in [
-            "| long line | peak memory × 3.00 | rate × 2.00, CPU × 0.50 |",
+            "| long line | own memory × 3.00 | rate × 2.00, CPU × 0.50 |",
             "| 1 route | outbox (old) | 125,000 | 8.00 |",
             "| 4 KiB | outbox / outbox (old) | 4.00 (4.00–4.00) | 0.25 (0.25–0.25) |",
         ] {

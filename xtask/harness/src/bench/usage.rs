@@ -30,6 +30,9 @@ pub(super) struct Usage {
     pub(super) peak_memory: u64,
     /// The present memory use, in bytes.
     pub(super) memory: u64,
+    /// The part of it that is pages of the program file and its libraries. The kernel can drop these, and
+    /// processes of one program share them.
+    pub(super) program_pages: u64,
 }
 
 impl Usage {
@@ -44,6 +47,7 @@ impl Usage {
             switches: switches_of(pid)?,
             peak_memory: 1024 * field(&status, "VmHWM:").context("no VmHWM")?,
             memory: 1024 * field(&status, "VmRSS:").context("no VmRSS")?,
+            program_pages: 1024 * field(&status, "RssFile:").context("no RssFile")?,
         })
     }
 
@@ -234,7 +238,7 @@ mod tests {
     #[test]
     fn this_process_has_used_memory_and_waited() {
         let usage = Usage::of(std::process::id()).unwrap();
-        assert!(usage.peak_memory > 0);
+        assert!((1..usage.peak_memory).contains(&usage.program_pages));
         assert!(usage.switches > 0);
     }
 
