@@ -20,7 +20,10 @@ jobs:
     env:
       CARGO_INCREMENTAL: "0"
     steps:
+      # The tests of an upgrade compile the previous release.
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
       - run: rustup component add clippy
       - uses: taiki-e/install-action@v2
         with:

@@ -13,7 +13,10 @@ use std::process::Command;
 use std::{env, io};
 
 use anyhow::{Context, Result, bail, ensure};
-use bridge_test_programs::{NPM_PACKAGES, find_program, npm_folder, tools_folder};
+use bridge_test_programs::{
+    NPM_PACKAGES, PREVIOUS_RELEASE, find_program, npm_folder, previous_release_folder, root,
+    tools_folder,
+};
 
 pub use self::requirements::{
     APACHE_BENCH, BUILD, CARGO_DEB, CONTAINERS, GATE, LINTS, LONG, NEXTEST, PACKAGES, PODMAN,
@@ -66,6 +69,8 @@ enum Origin {
     Conda(fn() -> PathBuf, &'static [&'static str]),
     /// Packages of npm.
     Npm,
+    /// The previous release, from the history of this repository.
+    History,
     /// Debian packages that work only if they are installed, and the check whether they are.
     System(&'static str, fn() -> bool),
     /// The machine has it or not.
@@ -178,6 +183,7 @@ impl Requirement {
                 has_packages(&tools_folder().join(self.name), arguments) && has(self.name)
             }
             Origin::Npm => has_packages(&npm_folder(), &NPM_PACKAGES),
+            Origin::History => has_packages(&previous_release_folder(), &[PREVIOUS_RELEASE]),
             Origin::Crate(check) | Origin::System(_, check) | Origin::Machine(check) => check(),
         }
     }
@@ -231,6 +237,7 @@ impl Requirement {
             Origin::Pip(folder, packages) => fill(&folder(), packages, python_packages),
             Origin::Conda(folder, packages) => fill(&folder(), packages, conda_packages),
             Origin::Npm => fill(&npm_folder(), &NPM_PACKAGES, npm_packages),
+            Origin::History => fill(&previous_release_folder(), &[PREVIOUS_RELEASE], release),
             Origin::System(..) | Origin::Machine(_) => bail!("it cannot be unpacked"),
         }
     }
@@ -310,6 +317,23 @@ fn crates(folder: &Path, names: &[&str]) -> Result<()> {
     without_package_variables(&mut install);
     install.args(["install", "--locked", "--root"]).arg(folder);
     succeed(install.args(names))
+}
+
+/// Compiles the commit with which `cargo xtask release` has made this version.
+fn release(folder: &Path, version: &[&str]) -> Result<()> {
+    let subject = format!("Release {}", version.concat());
+    let mut git = command("git")?;
+    git.args(["rev-list", "-1", "HEAD", "--grep", &format!("^{subject}$")]);
+    let commit = String::from_utf8(output(git.current_dir(root()))?.stdout)?;
+    ensure!(
+        !commit.is_empty(),
+        "no commit \"{subject}\": run `git fetch --unshallow`"
+    );
+    let repository = format!("file://{}", root().display());
+    // Up to 0.2.0, the package has this name.
+    let mut arguments = vec!["bridge", "--git", &repository, "--rev", commit.trim()];
+    arguments.extend(["--debug", "--no-default-features", "--features", "postgres"]);
+    crates(folder, &arguments)
 }
 
 #[cfg(test)]

@@ -52,6 +52,9 @@ pub const NPM_PACKAGES: [&str; 6] = [
 /// The Python package that generates a client of the admin API.
 pub const GENERATOR_PACKAGES: [&str; 1] = ["openapi-python-client==0.29.1"];
 
+/// The release from which the tests upgrade.
+pub const PREVIOUS_RELEASE: &str = "0.2.0";
+
 /// The environment variable in which `xtask` names the executable that it has just built.
 pub const EXECUTABLE_VARIABLE: &str = "TESTED_EXECUTABLE";
 
@@ -99,6 +102,16 @@ pub fn apache_kafka_folder() -> PathBuf {
 /// The folder whose `node_modules` has [`NPM_PACKAGES`].
 pub fn npm_folder() -> PathBuf {
     root().join(format!("target/npm-{}", NPM_PACKAGES.join("-")))
+}
+
+/// The folder with the program of [`PREVIOUS_RELEASE`].
+pub fn previous_release_folder() -> PathBuf {
+    root().join("target/previous-release")
+}
+
+/// The program of [`PREVIOUS_RELEASE`].
+pub fn previous_release() -> PathBuf {
+    previous_release_folder().join("bin/mqtt-bridge")
 }
 
 /// The folder with the programs that this machine lacks. Each package has a folder in it, and `bin`

@@ -233,6 +233,12 @@ pub const GATE: &[Requirement] = &[
 /// For the tests of the long suite, in addition to [`GATE`].
 pub const LONG: &[Requirement] = &[
     Requirement {
+        name: "previous release",
+        why: "tests upgrade from its program (it is compiled, which takes minutes)",
+        origin: Origin::History,
+        only_for: Some("test(previous_release)"),
+    },
+    Requirement {
         name: "PgBouncer",
         why: "a pooler in front of PostgreSQL",
         origin: Origin::Portable {

@@ -108,7 +108,8 @@ pub use aedes::Aedes;
 pub use api_server::{ApiServer, helm};
 pub use balancer::Balancer;
 pub use bridge_test_programs::{
-    NPM_PACKAGES, find_program, generator_folder, npm_folder, require_program, search_path,
+    NPM_PACKAGES, find_program, generator_folder, npm_folder, previous_release, require_program,
+    search_path,
 };
 pub use certificates::{CertificateAuthority, CertifiedKeyFiles};
 pub use client::{ClientOptions, PublishReport, RawClient};

@@ -1,6 +1,8 @@
 //! Data folders and databases of earlier releases: this version delivers their messages, and reads their
 //! archive, their trail and the state of their steps.
 
+#[cfg(feature = "postgres")]
+mod previous;
 mod windows;
 
 use std::path::{Path, PathBuf};

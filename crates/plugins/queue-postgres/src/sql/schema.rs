@@ -15,9 +15,9 @@ const TRAIL_SCHEMA: &str = include_str!("trail.sql");
 const LACKS_COLUMNS: &str = "SELECT FROM pg_attribute WHERE attrelid = to_regclass('bridge_owner') \
                           HAVING NOT bool_or(attname = 'exchanges')";
 const ADD_COLUMNS: &str = "ALTER TABLE bridge_owner ADD COLUMN IF NOT EXISTS note json, ADD COLUMN IF NOT EXISTS exchanges bytea";
-/// The version of the tables and of their content. Version 1 has the same tables, but its programs
-/// cannot read the present state of steps, trail and archive.
-const VERSION: i32 = 2;
+/// The version of the tables and of their content. The programs of earlier versions cannot read the
+/// present state of steps, trail and archive.
+const VERSION: i32 = 3;
 
 const ALL: TableRights = TableRights::Of("SELECT, INSERT, UPDATE, DELETE");
 /// What a replica needs, beside the right to create tables.

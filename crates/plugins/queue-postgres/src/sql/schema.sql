@@ -1,7 +1,7 @@
 -- The tables of the queue that replicas share. Only the bridge changes them.
 
 CREATE TABLE bridge_schema (version int NOT NULL);
-INSERT INTO bridge_schema VALUES (2);
+INSERT INTO bridge_schema VALUES (3);
 
 -- Who owns queues. Every transaction that changes a queue locks this row first.
 CREATE TABLE bridge_owner (

@@ -10,12 +10,12 @@ use serde_json::{Value, json};
 use super::{copy, releases};
 use crate::fixture::{Bridge, BridgeBuilder, TIMEOUT, assert_no_more, publish, subscriber};
 
-const METERS: [u32; 2] = [1, 2];
+pub(super) const METERS: [u32; 2] = [1, 2];
 /// Each meter has one reading in each minute, and a window has ten minutes. So the old version
 /// closes the first window, and leaves the second one open.
-const BEFORE: Range<u32> = 0..15;
+pub(super) const BEFORE: Range<u32> = 0..15;
 /// The last reading after the upgrade closes the second window.
-const AFTER: Range<u32> = 15..21;
+pub(super) const AFTER: Range<u32> = 15..21;
 /// The readings have fixed times, which must never become too old.
 const MAX_AGE: &str = ", max_age: 36500d";
 
@@ -24,7 +24,7 @@ fn value(meter: u32, minute: u32) -> f64 {
     f64::from(1000 * meter + minute * minute) + 0.25
 }
 
-fn readings(minutes: Range<u32>) -> impl Iterator<Item = RawPublish> {
+pub(super) fn readings(minutes: Range<u32>) -> impl Iterator<Item = RawPublish> {
     minutes.flat_map(|minute| {
         METERS.map(|meter| {
             let time = format!("2024-01-01T00:{minute:02}:00Z");
@@ -34,12 +34,9 @@ fn readings(minutes: Range<u32>) -> impl Iterator<Item = RawPublish> {
     })
 }
 
-fn install(
-    source: &Mosquitto,
-    destination: &Mosquitto,
-    database: Option<&Postgres>,
-) -> BridgeBuilder {
-    let (source, destination) = (source.url(), destination.url());
+/// `urls` are those of the source and of the destination.
+pub(super) fn install(urls: [String; 2], database: Option<&Postgres>) -> BridgeBuilder {
+    let [source, destination] = urls;
     let mode = database.map_or("persistent", |_| "exclusive");
     let store = database.map_or_else(String::new, |database| {
         let (url, password) = (database.url(), Postgres::PASSWORD);
@@ -71,7 +68,7 @@ routes:
 }
 
 /// Starts a program, and waits for its subscription. A standby is ready without one.
-async fn start(builder: BridgeBuilder) -> Bridge {
+pub(super) async fn start(builder: BridgeBuilder) -> Bridge {
     let mut bridge = builder.start().await;
     wait_for("the source is connected", TIMEOUT, async || {
         let metrics = bridge.metrics().await;
@@ -95,7 +92,7 @@ pub(super) async fn keep(release: &Path) {
 /// Runs the release while its destination is unavailable.
 async fn fill(release: &Path, database: Option<&Postgres>) -> Bridge {
     let (source, mut destination) = tokio::join!(Mosquitto::start(), Mosquitto::start());
-    let builder = install(&source, &destination, database);
+    let builder = install([source.url(), destination.url()], database);
     if release.ends_with("0.1.0") {
         builder.installation.edit(|text| text.replace(MAX_AGE, ""));
     }
@@ -115,7 +112,7 @@ async fn fill(release: &Path, database: Option<&Postgres>) -> Bridge {
 /// Runs this version on the data of a release, and compares all that arrives with the readings.
 async fn upgrade(release: &Path, database: Option<&Postgres>) {
     let (source, destination) = tokio::join!(Mosquitto::start(), Mosquitto::start());
-    let builder = install(&source, &destination, database);
+    let builder = install([source.url(), destination.url()], database);
     if let Some(database) = database {
         let dump = fs::read_to_string(release.join("windows.sql")).unwrap();
         database.sql(&dump).await;
@@ -126,29 +123,29 @@ async fn upgrade(release: &Path, database: Option<&Postgres>) {
     let mut bridge = start(builder).await;
     publish(source.port(), readings(AFTER)).await;
 
-    let sent: Vec<_> = readings(BEFORE.start..AFTER.end).collect();
-    let arrived = arrivals
-        .collect(sent.len() + 2 * METERS.len(), TIMEOUT)
-        .await;
+    let count = readings(BEFORE.start..AFTER.end).count() + 2 * METERS.len();
+    let arrived = arrivals.collect(count, TIMEOUT).await;
     let arrived = arrived.unwrap_or_else(|error| panic!("{error:?}\n{}", bridge.output()));
+    println!("the data of {}", release.display());
+    assert_results(&arrived);
+    bridge.stop().await;
+    assert_no_more(destination.port(), &mut arrivals).await;
+}
+
+/// Checks that each reading from before and after the upgrade has arrived, and counts once in its sum.
+pub(super) fn assert_results(arrived: &[RawPublish]) {
+    let sent: Vec<_> = readings(BEFORE.start..AFTER.end).collect();
     for meter in METERS {
         let topic = format!("meters/{meter}");
-        assert_eq!(payloads(&arrived, &topic), payloads(&sent, &topic));
-        let results = payloads(&arrived, &format!("sums/{meter}"));
+        assert_eq!(payloads(arrived, &topic), payloads(&sent, &topic));
+        let results = payloads(arrived, &format!("sums/{meter}"));
         let results = results
             .iter()
             .map(|it| (it["count"].as_u64(), it["sum"].as_f64()));
         let sums = [0..10, 10..20].map(|window| window.map(|it| value(meter, it)).sum::<f64>());
         let expected = sums.map(|sum| (Some(10), Some(sum)));
-        assert_eq!(
-            results.collect::<Vec<_>>(),
-            expected,
-            "{}",
-            release.display()
-        );
+        assert_eq!(results.collect::<Vec<_>>(), expected);
     }
-    bridge.stop().await;
-    assert_no_more(destination.port(), &mut arrivals).await;
 }
 
 fn payloads(messages: &[RawPublish], topic: &str) -> Vec<Value> {
@@ -172,6 +169,6 @@ async fn a_database_with_a_backlog_and_open_windows_is_upgraded_without_loss() {
         let database = Postgres::start().await;
         upgrade(&release, Some(&database)).await;
         let version = database.sql("SELECT version FROM bridge_schema").await;
-        assert_eq!(version, "2", "version 0.1.0 has to refuse these tables");
+        assert_eq!(version, "3", "earlier releases have to refuse these tables");
     }
 }
