@@ -173,8 +173,8 @@ async fn watch(app: Arc<AppState>, certificates: Option<Arc<ServerCertificate>>)
         let (app, certificates) = (app.clone(), certificates.clone());
         let polling = tokio::task::spawn_blocking(move || {
             let now = app.clock.monotonic();
-            let metrics = app.bridge.metrics();
-            app.rates().sample(now, &metrics);
+            let counters = app.bridge.message_counters();
+            app.rates().sample(now, &counters);
             if let Some(tokens) = changed {
                 app.auth.set_tokens(&tokens);
             }

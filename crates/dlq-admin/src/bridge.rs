@@ -30,6 +30,10 @@ pub trait ManagedBridge: Send + Sync + 'static {
     }
     /// The current values of all metrics.
     fn metrics(&self) -> Vec<MetricFamily>;
+    /// The metrics from which rates are made: see [`StatusReader::message_counters`](bridge_runtime::StatusReader::message_counters).
+    fn message_counters(&self) -> Vec<MetricFamily> {
+        self.metrics()
+    }
     /// The parts of the bridge: its routes and its sessions.
     fn described(&self) -> Arc<BridgeInfo>;
     /// The sent and the received bytes of each session that counts them.

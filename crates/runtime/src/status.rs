@@ -20,6 +20,7 @@ use bridge_core::{
 };
 use bridge_trail::{MessageCounts, Trail};
 use parking_lot::{Mutex, MutexGuard};
+use prometheus::proto::MetricFamily;
 use tracing::{error, info, warn};
 
 use crate::delivery::lane::LaneStatus;
@@ -521,6 +522,12 @@ impl StatusReader {
             let bytes = (held * self.store.memory.unsettled()).div_ceil(UNSETTLED_PARTS.into());
             self.metrics.set_unsettled(session, bytes);
         }
+    }
+
+    /// The counters of the messages that have reached each binding and left it, and those of its steps.
+    /// With many routes, all metrics would cost twenty times as much.
+    pub fn message_counters(&self) -> Vec<MetricFamily> {
+        self.metrics.message_counters()
     }
 
     /// Lets the metrics show a queue without a binding, even if it is empty when they are read

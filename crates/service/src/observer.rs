@@ -331,6 +331,10 @@ impl ManagedBridge for Observer {
         Self::metrics(self)
     }
 
+    fn message_counters(&self) -> Vec<MetricFamily> {
+        self.overview.message_counters()
+    }
+
     fn described(&self) -> Arc<BridgeInfo> {
         self.applied().described.clone()
     }

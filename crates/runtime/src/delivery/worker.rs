@@ -6,6 +6,7 @@
 
 mod bundler;
 
+use std::cell::LazyCell;
 use std::collections::VecDeque;
 use std::future::{pending, poll_fn};
 use std::pin::pin;
@@ -224,7 +225,8 @@ impl<'a> BindingWorker<'a> {
             }
         }
         // Another replica may own the stored messages now.
-        let owns_store = binding.store.queue_ownership().may_send(&binding.queue_key);
+        let owns_store =
+            LazyCell::new(|| binding.store.queue_ownership().may_send(&binding.queue_key));
         let (mut is_connected, mut settled) = (true, SettledRun::default());
         let (steps_end, mut yields) = (lane.now() + TIME_SLICE, false);
         let waits_for_trail = lane.config().trail.is_behind();
@@ -239,7 +241,7 @@ impl<'a> BindingWorker<'a> {
                 && !yields
                 && !waits_for_trail
                 && self.admission.is_none()
-                && (owns_store || !lane.has_stored_messages());
+                && (!lane.has_stored_messages() || *owns_store);
             match lane.next(offers, usage) {
                 None => match self.send(&mut lane) {
                     Reported::Nothing => break,

@@ -11,6 +11,7 @@ use bridge_core::{BindingKey, Name, Reason, StepId, StoreUsage, Timestamp};
 use bridge_trail::DropPolicy;
 use parking_lot::{Mutex, MutexGuard};
 use prometheus::core::Collector;
+use prometheus::proto::MetricFamily;
 use prometheus::{
     Histogram, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, IntGaugeVec, Opts, Registry,
 };
@@ -387,6 +388,19 @@ impl RuntimeMetrics {
         ];
         let histograms = [&self.delivery_duration, &self.queue_wait];
         (counters, gauges, histograms)
+    }
+
+    /// See [`StatusReader::message_counters`](crate::StatusReader::message_counters).
+    pub(crate) fn message_counters(&self) -> Vec<MetricFamily> {
+        let of_lanes = [
+            &self.received,
+            &self.delivered,
+            &self.replayed,
+            &self.dead_lettered,
+            &self.dropped,
+        ];
+        let all = of_lanes.into_iter().chain(&self.steps);
+        all.flat_map(Collector::collect).collect()
     }
 
     /// Removes the time series whose labels have exactly these values.
