@@ -39,6 +39,7 @@ use bridge_net::credentials::Credentials;
 use bytes::BytesMut;
 use tokio::io::AsyncWrite;
 use tokio::sync::{Semaphore, oneshot};
+use tokio::task::yield_now;
 use tokio::time::{Instant, Sleep, sleep, timeout};
 use tracing::warn;
 
@@ -66,7 +67,7 @@ const MAX_WRITE_SLICES: usize = 64;
 /// How many packets are decoded before their answers and messages are passed on.
 const DECODE_BATCH: usize = 256;
 /// How often one poll reads and writes before other tasks get a turn.
-const MAX_POLL_ROUNDS: usize = 16;
+const MAX_POLL_ROUNDS: usize = 8;
 /// How long the connection is still read after a write has failed: the broker may have sent the
 /// reason.
 const READ_AFTER_WRITE_ERROR: Duration = Duration::from_millis(500);
@@ -376,7 +377,9 @@ impl<R: MessageHandler> MqttConnection<R> {
                 Err(disconnect_reason) => return Poll::Ready(self.ended(disconnect_reason)),
             }
         }
-        cx.waker().wake_by_ref();
+        // Unlike `wake_by_ref`, this goes on only after tokio has looked at all sockets. Otherwise a fast source
+        // would fill the memory, while the connection to the destination does not learn that it can write.
+        let _ = pin!(yield_now()).poll(cx);
         Poll::Pending
     }
 

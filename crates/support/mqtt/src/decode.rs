@@ -20,8 +20,10 @@ use crate::{AckKind, Protocol, ProtocolViolation};
 const MAX_CONTROL_PACKET: usize = 1 << 20;
 /// The largest size of topic and packet id in a PUBLISH.
 const MAX_PUBLISH_HEADER: usize = 2 + MAX_TEXT + 2;
-/// A smaller payload is copied out of the read buffer.
-const MIN_SHARED_PAYLOAD: usize = 128 << 10;
+/// A packet of this size is read into a buffer of its own, so that its payload need not be copied.
+const MIN_OWN_BUFFER: usize = 32 << 10;
+/// The most bytes that the type and the length of a packet take (MQTT 5 §2.1.1).
+const MAX_FIXED_HEADER: usize = 5;
 const MALFORMED_PUBLISH: ProtocolViolation = ProtocolViolation::Malformed { packet: "PUBLISH" };
 
 /// Reads the packets of one connection.
@@ -34,6 +36,8 @@ pub struct Decoder {
     max_message_size: usize,
     /// How many bytes of a large packet still have to be discarded.
     skip: usize,
+    /// The input has the size of the packet at its front: see [`Self::reserve`].
+    has_own_buffer: bool,
     /// The CONNACK has arrived.
     has_connack: bool,
     /// The CONNECT had an Authentication Method.
@@ -54,6 +58,7 @@ impl Decoder {
             max_packet_size: declared.filter(|_| protocol == Protocol::V5).map(size),
             max_message_size: size(keep),
             skip: 0,
+            has_own_buffer: false,
             has_connack: false,
             expects_auth: false,
             aliases: HashMap::new(),
@@ -73,9 +78,27 @@ impl Decoder {
         self.ignored_errors
     }
 
+    /// Makes room in `input` for the next read: `room` bytes, or the rest of a large packet.
+    ///
+    /// A large packet gets a buffer of its own size, which its message keeps. Each other payload is copied,
+    /// because a slice would keep the whole buffer in memory for as long as the message waits (I34).
+    pub fn reserve(&mut self, input: &mut BytesMut, room: usize) {
+        let is_large = |missing: &usize| input.len() + missing >= MIN_OWN_BUFFER;
+        match self.missing(input).filter(is_large) {
+            Some(_) if self.has_own_buffer => {}
+            Some(missing) => {
+                // With the length of the next packet, that one can get its own buffer before it is read.
+                let mut own = BytesMut::with_capacity(input.len() + missing + MAX_FIXED_HEADER);
+                own.extend_from_slice(input);
+                (*input, self.has_own_buffer) = (own, true);
+            }
+            None => input.reserve(room),
+        }
+    }
+
     /// How many bytes are missing of the packet at the front of `input`. `None` if this is not
     /// known, or if the packet will not be kept as a whole.
-    pub fn missing(&self, input: &[u8]) -> Option<usize> {
+    fn missing(&self, input: &[u8]) -> Option<usize> {
         let after = input.get(1..)?;
         let (remaining, bytes) = wire::read_length(after).ok()??;
         let size = 1 + bytes + remaining;
@@ -119,10 +142,15 @@ impl Decoder {
         let Some(body) = input.get(header..size) else {
             return Ok(None);
         };
+        let has_own_buffer = std::mem::take(&mut self.has_own_buffer);
         if kind == PacketType::Publish {
             let mut packet = input.split_to(size).freeze();
+            if has_own_buffer {
+                // Otherwise the input would use that buffer again, and keep it for ever.
+                *input = BytesMut::from(&input[..]);
+            }
             packet.advance(header);
-            return self.publish(first, packet).map(Some);
+            return self.publish(first, packet, has_own_buffer).map(Some);
         }
         // Without a body, the reason code is 0, which is success (§3.15.2.1).
         if kind == PacketType::Auth
@@ -162,7 +190,12 @@ impl Decoder {
 
     // === PUBLISH ===
 
-    fn publish(&mut self, first: u8, mut packet: Bytes) -> Result<Packet, ProtocolViolation> {
+    fn publish(
+        &mut self,
+        first: u8,
+        mut packet: Bytes,
+        has_own_buffer: bool,
+    ) -> Result<Packet, ProtocolViolation> {
         let mut rest = PacketReader(&packet);
         let (topic, packet_id, qos) = head(first, &mut rest).ok_or(MALFORMED_PUBLISH)?;
         let mut properties = bridge_core::Properties::default();
@@ -177,11 +210,11 @@ impl Decoder {
         let content = topic.and_then(|topic| {
             let message = Message {
                 topic,
-                // A slice keeps the whole read buffer in memory for as long as the message waits.
-                payload: if packet.len() < MIN_SHARED_PAYLOAD.max(read * 8) {
-                    Bytes::copy_from_slice(&packet)
-                } else {
+                // The slice also keeps the topic and the properties, which must not count much.
+                payload: if has_own_buffer && packet.len() >= read * 8 {
                     packet
+                } else {
+                    Bytes::copy_from_slice(&packet)
                 },
                 qos,
                 retain: first & 1 == 1,

@@ -7,7 +7,6 @@ use std::task::{Context, Poll};
 
 use bridge_core::ConnectionLimits;
 use bridge_mqtt::{Bottleneck, ClientEvent, ConnectionParams, Disconnect, ProtocolViolation};
-use bytes::BytesMut;
 use tokio::time::Instant;
 use tokio_util::io::poll_read_buf;
 use tracing::warn;
@@ -33,7 +32,7 @@ impl<R: MessageHandler> MqttConnection<R> {
         if !self.listening {
             return Ok(false);
         }
-        self.reserve_input();
+        self.decoder.reserve(&mut self.input, self.read_capacity);
         if let Some((socket, bottleneck)) = self.socket.as_ref().zip(self.bottleneck) {
             // On a full line, a packet of TCP for each PUBACK would take a sixth of the bandwidth. Otherwise
             // it should not wait: a broker with Nagle's algorithm holds its next answers back until then.
@@ -61,21 +60,6 @@ impl<R: MessageHandler> MqttConnection<R> {
         self.report_confirmed();
         self.line.activity.notify_waiters();
         Ok(true)
-    }
-
-    /// Allocates exactly the missing bytes for a large message, which keeps this memory for as long
-    /// as it exists.
-    fn reserve_input(&mut self) {
-        match self.decoder.missing(&self.input) {
-            Some(missing) if missing > self.read_capacity => {
-                if self.input.capacity() - self.input.len() < missing {
-                    let mut exact = BytesMut::with_capacity(self.input.len() + missing);
-                    exact.extend_from_slice(&self.input);
-                    self.input = exact;
-                }
-            }
-            _ => self.input.reserve(self.read_capacity),
-        }
     }
 
     /// The ending after reading has failed. An earlier write error explains more, unless the read

@@ -55,6 +55,46 @@ fn the_missing_bytes_of_a_packet_are_known_once_its_length_is_read() {
     assert_eq!(decoder.missing(&said), None, "that is payload still");
 }
 
+/// Reads `said` as a connection does, with at most `piece` bytes in one read. Returns each payload, and whether
+/// it is still at the place to which it was read.
+fn read_payloads(mut said: &[u8], piece: usize) -> Vec<(Bytes, bool)> {
+    let (mut decoder, mut input) = (welcomed(Protocol::V5), BytesMut::new());
+    let mut payloads = Vec::new();
+    while !said.is_empty() {
+        decoder.reserve(&mut input, 128 << 10);
+        let room = input.capacity() - input.len();
+        let (now, later) = said.split_at(piece.min(room).min(said.len()));
+        input.extend_from_slice(now);
+        said = later;
+        let buffer = input.as_ptr_range();
+        while let Some(Packet::Publish(publish)) = decoder.decode(&mut input).unwrap() {
+            let payload = publish.content.unwrap().payload;
+            let is_in_place = buffer.contains(&payload.as_ptr());
+            payloads.push((payload, is_in_place));
+        }
+    }
+    payloads
+}
+
+#[test]
+fn i34_only_a_payload_with_a_buffer_of_its_own_is_not_copied() {
+    let sizes = [100, 40_000, 40_000, 50_000, 60_000, 100, 40_000];
+    let said = bytes(
+        Protocol::V5,
+        &sizes.map(|size| publish("t", size, Vec::new())),
+    );
+    for (piece, expected) in [
+        (1_000, [false, true, true, true, true, false, true]),
+        // A packet that arrives as a whole in the buffer for all packets is copied.
+        (usize::MAX, [false, false, false, false, true, false, false]),
+    ] {
+        let (payloads, are_in_place): (Vec<_>, Vec<_>) =
+            read_payloads(&said, piece).into_iter().unzip();
+        assert_eq!(payloads, sizes.map(|size| vec![7; size]));
+        assert_eq!(are_in_place, expected, "reads of {piece} bytes");
+    }
+}
+
 #[test]
 fn only_what_is_larger_than_the_client_takes_is_set_aside() {
     let head = 1 + 3 + 3 + 2 + 1;
