@@ -161,6 +161,8 @@ impl Session for EventSession {
         SessionInfo {
             transport: "events",
             urls: vec![URL.to_owned()],
+            // An event is only in memory until it is delivered or queued.
+            is_at_most_once: true,
             ..SessionInfo::default()
         }
     }

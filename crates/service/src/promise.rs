@@ -13,7 +13,7 @@ const LOWER_AT_BINDING: &str = "the binding has a lower `qos`";
 /// How often a message that was published with the QoS of its route arrives at the destination of a binding.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Promise {
-    /// A side uses QoS 0. The text says why, if the route asks for QoS 2.
+    /// A side uses QoS 0, or has no acknowledgements. The text says why, if the route asks for QoS 2.
     AtMostOnce(Option<String>),
     /// The text says why not exactly once, if the route asks for QoS 2.
     AtLeastOnce(Option<String>),
@@ -29,6 +29,18 @@ impl Promise {
         let sent = binding
             .qos
             .filter(|_| has_qos(&binding.sink) && binding.bundling().is_none());
+        let is_at_most_once = |name: &&Name| {
+            let session = config.sessions.get(*name);
+            session.is_some_and(|it| it.info(Roles::SOURCE).is_at_most_once)
+        };
+        if let Some(name) = [&route.source, &binding.sink]
+            .into_iter()
+            .find(is_at_most_once)
+        {
+            let asks_qos_2 = [received, sent].contains(&Some(QoS::ExactlyOnce));
+            let why = asks_qos_2.then(|| format!("the session `{name}` has no acknowledgements"));
+            return Self::AtMostOnce(why);
+        }
         let lower_side = match (received, sent) {
             (Some(QoS::ExactlyOnce), _) => Some(LOWER_AT_BINDING.to_owned()),
             (Some(_), Some(QoS::ExactlyOnce)) => Some("`from.qos` is not 2".to_owned()),

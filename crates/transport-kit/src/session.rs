@@ -202,6 +202,8 @@ pub struct SessionInfo {
     pub group: Option<String>,
     /// Whether the server keeps messages for the bridge without a time limit, as in a queue or a stream.
     pub keeps_messages: bool,
+    /// Whether nobody acknowledges a message of this session, so that a lost one is not sent again.
+    pub is_at_most_once: bool,
     /// Whether messages have a QoS and a retain flag.
     pub has_qos: bool,
     /// Why messages of QoS 2 cannot arrive exactly once with this session, as the words behind its name.

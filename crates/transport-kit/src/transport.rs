@@ -86,6 +86,12 @@ pub trait Transport: Send + Sync + fmt::Debug + 'static {
         self.group(settings).is_some()
     }
 
+    /// Whether the server can lose a message because its subscribers do not acknowledge. A binding from or to
+    /// such a server promises only "at most once".
+    fn is_at_most_once(&self) -> bool {
+        false
+    }
+
     /// What `mqtt-bridge check --connect` should say about things that it cannot check.
     fn advice(&self, roles: Roles) -> Option<&'static str> {
         let _ = roles;

@@ -52,6 +52,7 @@ impl Session for SessionConfig {
             writer_id: roles.destination.then(|| writer_id.clone()),
             group: None,
             keeps_messages: false,
+            is_at_most_once: false,
             has_qos: true,
             is_local: self.brokers.first.is_local(),
             max_sync_delay: self.max_sync_delay,

@@ -116,6 +116,10 @@ impl Transport for PubSub {
         Some("channels".to_owned())
     }
 
+    fn is_at_most_once(&self) -> bool {
+        true
+    }
+
     fn check_session(&self, section: &Cursor<'_>, settings: &PubSubSettings, _: Roles) {
         crate::check_login(section, &settings.options.login);
         if settings.url.path.expose() != "/" {

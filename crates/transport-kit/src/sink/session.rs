@@ -29,6 +29,7 @@ impl<T: Transport> Session for BatchSession<T> {
             urls: self.settings.urls().map(ToString::to_string).collect(),
             group: self.transport.group(&self.settings),
             keeps_messages: self.transport.keeps_messages(&self.settings),
+            is_at_most_once: self.transport.is_at_most_once(),
             ..SessionInfo::default()
         }
     }

@@ -86,3 +86,35 @@ routes:
         assert!(text.contains("does not count the time"), "{url}: {text}");
     }
 }
+
+#[test]
+#[cfg(feature = "redis")]
+fn a_binding_from_or_to_a_session_without_acknowledgements_promises_at_most_once() {
+    let config = good(
+        "bridge: { id: b }
+data_dir: d
+sessions:
+  mqtt: { url: mqtt://a, client_id: a }
+  channels: { url: 'redis+pubsub://r' }
+  streams: { url: 'redis://r' }
+  events: { url: 'bridge://events' }
+routes:
+  a: { from: { session: mqtt, topics: [a] }, bindings: { out: { session: channels } } }
+  b: { from: { session: mqtt, topics: [b], qos: 2 }, bindings: { out: { session: channels } } }
+  c: { from: { session: channels, topics: [c] }, bindings: { out: { session: mqtt } } }
+  d: { from: { session: events, topics: ['conditions/#'] }, bindings: { out: { session: mqtt } } }
+  e: { from: { session: mqtt, topics: [e] }, bindings: { out: { session: streams } } }
+",
+    );
+    let promises = crate::Promise::of_all(&config).map(|(key, it)| format!("{key}: {it}"));
+    assert_eq!(
+        promises.collect::<Vec<_>>(),
+        [
+            "a/out: at most once",
+            "b/out: at most once, because the session `channels` has no acknowledgements",
+            "c/out: at most once",
+            "d/out: at most once",
+            "e/out: at least once",
+        ]
+    );
+}
