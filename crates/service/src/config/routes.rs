@@ -3,6 +3,7 @@
 mod changes;
 mod durable;
 mod events;
+mod on_change;
 mod ordered_by;
 mod queueing;
 
@@ -156,6 +157,7 @@ pub(super) fn connect(
     for route in &pending.routes {
         ordered_by::check(route, &specs, sessions);
         queueing::check(route, sessions);
+        on_change::check(route);
     }
     let own = OwnMessages::of(&specs, sessions);
     let echo_cause = |name: &Name, topics: &TopicShape| {
