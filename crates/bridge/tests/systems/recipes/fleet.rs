@@ -71,7 +71,10 @@ async fn the_centre_shows_three_faults_and_their_ends(count: usize, edit: fn(Str
         let plant = Mosquitto::start().await;
         let text = edit(read("config/fleet-gateway.yaml"))
             .replace("gateway-1", &format!("gateway-{number}"))
-            .replace("{topic}\" }", "{topic}\", queue: { max_entries: 5 } }");
+            .replace(
+                "{topic}\" }",
+                "{topic}\", queue: { max_entries: 5 }, dead_letters: { max_entries: 5 } }",
+            );
         let uplink = if number == 0 { line.port() } else { hub.port() };
         let gateway =
             Recipe::of_text(PROGRAM, text, &[(PLANT, plant.port()), (CLOUD, uplink)]).await;

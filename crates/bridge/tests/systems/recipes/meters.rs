@@ -308,7 +308,7 @@ async fn i38_a_full_queue_wrong_clocks_a_reload_failovers_and_a_retirement_chang
         )
         .replace(
             "table: sums",
-            "table: sums\n        queue: { max_entries: 100 }",
+            "table: sums\n        queue: { max_entries: 100 }\n        dead_letters: { max_entries: 500000 }",
         )
         // Only the retirement ends the last windows.
         .replace("idle: 2s", "idle: 1h");

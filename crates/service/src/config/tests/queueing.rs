@@ -161,3 +161,28 @@ fn sample_gets_a_warning_behind_an_on_change_without_a_heartbeat() {
         }
     }
 }
+
+#[test]
+fn a_small_queue_gets_a_warning_if_it_makes_the_binding_drop_dead_letters() {
+    let both = format!("direction: both, {COMMANDS}");
+    for (binding, warnings) in [
+        ("queue: { max_entries: 100 }", 1),
+        ("queue: { max_entries: 1000 }", 0),
+        ("queue: { max_entries: 100, on_full: drop_oldest }", 0),
+        (
+            "queue: { max_entries: 100 }, dead_letters: { max_entries: 100 }",
+            0,
+        ),
+        (
+            "queue: { max_entries: 100 }, dead_letters: { on_full: hold }",
+            0,
+        ),
+    ] {
+        for route in [COMMANDS, both.as_str()] {
+            let (is_valid, text) = checked("", "", route, binding);
+            assert!(is_valid, "{text}");
+            let found = text.matches("dead letters have this limit too").count();
+            assert_eq!(found, warnings, "{route} {binding}: {text}");
+        }
+    }
+}
