@@ -114,6 +114,16 @@ pub(super) fn check(session: &SessionSection<'_>, config: &SessionConfig) {
             "remove it: one connection carries both directions",
         );
     }
+    if preset == Preset::AzureEventGrid
+        && roles.source
+        && config.kind != SessionKind::Ephemeral
+        && !section.has("session_expiry")
+    {
+        section.key("preset").warn(
+            "azure-event-grid deletes the session of an absent client after 100 messages or 1 MB, so this source can lose messages during a restart",
+            "read these messages from another broker; to accept the loss, write the `session_expiry` of the namespace, which is 1h by default",
+        );
+    }
     if preset == Preset::AzureIotHub {
         check_iot_hub(session, config);
     }

@@ -76,12 +76,28 @@ fn a_preset_alone_causes_no_warning() {
     for (preset, topic) in [
         ("aws-iot", "{topic}"),
         ("azure-iot-hub", EVENTS),
-        ("azure-event-grid", "{topic}"),
         ("thingsboard", "v1/devices/me/telemetry"),
     ] {
         let (config, report) = validate(&text(&format!("preset: {preset}"), &[COMMANDS], topic));
         let shown = report.render(ColorMode::Plain);
         assert!(config.is_some() && !report.has_warnings(), "{shown}");
+    }
+}
+
+#[test]
+fn event_grid_gets_a_warning_as_a_source_until_the_file_accepts_the_loss() {
+    let both_ways = |more: &str| text(&format!("preset: azure-event-grid, {more}"), &["a"], "t");
+    let destination = both_ways("").split_once("  down:").unwrap().0.to_owned();
+    for (text, warns) in [
+        (both_ways(""), true),
+        (both_ways("session_expiry: 1h"), false),
+        (both_ways("session_mode: ephemeral"), false),
+        (destination, false),
+    ] {
+        let (config, report) = validate(&text);
+        let shown = report.render(ColorMode::Plain);
+        assert!(config.is_some(), "{shown}");
+        assert_eq!(shown.contains("during a restart"), warns, "{text}{shown}");
     }
 }
 
