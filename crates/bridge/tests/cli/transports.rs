@@ -80,6 +80,28 @@ fn every_sample_is_good_matches_the_schema_and_shows_every_field() {
 }
 
 #[test]
+fn a_source_with_only_a_signature_gets_a_warning_if_requests_cross_a_network_without_tls() {
+    for (host, more, warns) in [
+        ("0.0.0.0", "", true),
+        ("0.0.0.0", "allow_plaintext_credentials: true", false),
+        ("127.0.0.1", "", false),
+    ] {
+        let report = check(&format!(
+            "bridge: {{ id: b }}
+data_dir: data
+sessions:
+  m: {{ url: 'mqtt://localhost', client_id: m }}
+  h: {{ url: 'http://{host}:8088', signature: {{ secret: s }}, {more} }}
+routes:
+  r: {{ from: {{ session: h, topics: [a] }}, bindings: {{ m: {{ session: m }} }} }}
+"
+        ));
+        assert!(report.contains("ok: "), "{report}");
+        assert_eq!(report.contains("can send it again"), warns, "{report}");
+    }
+}
+
+#[test]
 fn i25_each_mistake_has_its_place_and_its_remedy() {
     let report = check(
         r#"bridge: { id: b }

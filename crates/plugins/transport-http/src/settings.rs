@@ -277,9 +277,19 @@ pub(crate) fn check(section: &Cursor<'_>, settings: &HttpSettings, roles: Roles)
         "`crl_file` has no effect: without `ca_file`, a source asks its clients for no certificate",
         "add `ca_file`",
     );
-    let is_open = options.secret().is_none() && !checks_certificates && options.signature.is_none();
-    if is_open && !settings.url.address.is_loopback() {
+    if options.secret().is_none() && !checks_certificates && !settings.url.address.is_loopback() {
+        warn_of_source_without_login(section, settings);
+    }
+}
+
+fn warn_of_source_without_login(section: &Cursor<'_>, settings: &HttpSettings) {
+    if settings.options.signature.is_none() {
         let message = "everybody who can reach this address can send messages";
         section.key("url").warn(message, "add `token_file`");
+    } else if settings.tls.is_none() && !settings.allow_plaintext_credentials {
+        section.key("url").warn(
+            "without TLS, somebody who records a signed request can send it again, also to another path",
+            "use https://; if a proxy adds TLS and the network behind it is safe, write `allow_plaintext_credentials: true`",
+        );
     }
 }

@@ -64,7 +64,7 @@ async fn a_source_takes_only_signed_requests() {
         "{message:?}"
     );
 
-    // The secret is never sent, so it needs no TLS, and it counts as a login.
+    // The secret is never sent, so it is allowed without TLS, and it counts as a login.
     let path = site.installation.config_path();
     let local = format!("127.0.0.1:{}", port.port());
     let open = std::fs::read_to_string(&path)
