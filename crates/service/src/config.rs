@@ -381,6 +381,9 @@ pub(crate) fn read(
         .collect();
     let mut routes = routes::read(&root.at("routes"), &mut table, &steps, &mut archives);
     let archive = archives.retention(trail.is_some() || !root.at("trail").is_valid());
+    if let (Some(trail), Some(archive)) = (&trail, &archive) {
+        archive::warn_of_short_trail(&root.at("trail"), trail, archive);
+    }
     let instance = Some(root.at("bridge").at("instance_id").peek()).filter(|id| !id.is_empty());
     let instance = instance.or_else(|| root.host().hostname().ok());
     let instance = instance.unwrap_or_else(|| root.host().nonce().digits().to_owned());

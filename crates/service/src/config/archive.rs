@@ -1,6 +1,7 @@
 //! The sections `archive` of the bridge and of its routes. All of them describe the same archive.
 
 use bridge_config::Cursor;
+use bridge_core::quantity::show_duration;
 use bridge_runtime::ArchivePolicy;
 use bridge_trail::{ArchiveSection, TrailRetention};
 
@@ -78,5 +79,23 @@ impl<'a> ArchiveSections<'a> {
             );
         }
         Some(value(first))
+    }
+}
+
+/// A block of the archive is verified only while the trail has its record. Only with a signed trail does that
+/// stop a resend.
+pub(super) fn warn_of_short_trail(
+    section: &Cursor<'_>,
+    trail: &TrailRetention,
+    archive: &TrailRetention,
+) {
+    if section.has("signing_key") && trail.keep < archive.keep {
+        let [shorter, longer] = [trail.keep, archive.keep].map(show_duration);
+        section.key("keep").warn(
+            format_args!(
+                "the signed trail is kept for {shorter} and the archive for {longer}, so older messages are unverified, and their resend needs `--unverified`"
+            ),
+            &format!("set `trail.keep` to {longer}, or lower `archive.keep`"),
+        );
     }
 }
