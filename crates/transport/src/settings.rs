@@ -220,6 +220,9 @@ impl TransportProvider for Mqtt {
             .envelope
             .parameter(bridge_core::bundle::TOPIC_PARAMETER);
         limits::check_binding(section, route, bundles.unwrap_or(&target.topic));
+        if bundles.is_some() {
+            limits::check_bundles(section);
+        }
         Some(target)
     }
 

@@ -225,6 +225,20 @@ pub(super) fn check_binding(binding: &Cursor<'_>, route: &RouteContext<'_>, topi
     }
 }
 
+/// Warns about bundles to a broker that cannot announce its largest message. Each preset declares that size.
+pub(super) fn check_bundles(binding: &Cursor<'_>) {
+    let session = session_of(binding);
+    if session.at("protocol").peek() == Protocol::V311.to_string()
+        && !session.has("preset")
+        && !session.at("limits").has("max_message_size")
+    {
+        binding.key("batch").warn(
+            "on MQTT 3.1.1, a broker cannot announce its size limit, and Mosquitto acknowledges and then drops a bundle above its `message_size_limit`",
+            "set `limits.max_message_size` of the session to the limit of the broker, or to 4 MiB if it has none; or use `protocol: 5`",
+        );
+    }
+}
+
 /// How all topics of a device begin, and how its telemetry topics begin. The client id of a module
 /// is `<device>/<module>`.
 fn iot_hub_topics(client_id: &str) -> (String, String) {

@@ -65,3 +65,36 @@ fn the_checks_follow_the_topic_of_a_bundle_and_the_topics_inside() {
         }
     }
 }
+
+#[test]
+fn bundles_on_mqtt_3_1_1_get_a_warning_without_a_declared_size_limit() {
+    for (session, binding, warns) in [
+        ("protocol: 3.1.1", "batch: {}", true),
+        (
+            "protocol: 3.1.1, limits: { max_message_size: 4 MiB }",
+            "batch: {}",
+            false,
+        ),
+        ("protocol: 3.1.1, preset: aws-iot", "batch: {}", false),
+        ("protocol: 3.1.1", "", false),
+        ("", "batch: {}", false),
+    ] {
+        let (config, report) = validate(&format!(
+            "bridge: {{ id: x }}
+data_dir: d
+sessions:
+  a: {{ url: mqtt://a, client_id: x }}
+  b: {{ url: mqtts://b, client_id: x, {session} }}
+routes:
+  r: {{ from: {{ session: a, topics: [t] }}, bindings: {{ out: {{ session: b, {binding} }} }} }}
+"
+        ));
+        let text = report.render(ColorMode::Plain);
+        assert!(config.is_some(), "{text}");
+        assert_eq!(
+            text.contains("drops a bundle"),
+            warns,
+            "{session} {binding}: {text}"
+        );
+    }
+}
