@@ -1,6 +1,7 @@
 //! The tables in PostgreSQL: see `sql/schema.sql`.
 
 mod changes;
+mod durability;
 mod message;
 mod peers;
 mod progress;
@@ -73,6 +74,8 @@ pub struct PostgresDatabase {
     redriving: Semaphore,
     /// Whether the tables are known to exist.
     ready: AtomicBool,
+    /// Logs the weak settings of the server only once.
+    durability_warning: Once,
     commits: CommitTracker,
     /// The highest block that this process has made or loaded.
     highest_block: AtomicU64,
@@ -86,6 +89,7 @@ impl PostgresDatabase {
             pool: QueryPool::new(MAX_CONCURRENT_QUERIES),
             redriving: Semaphore::const_new(1),
             ready: AtomicBool::new(false),
+            durability_warning: Once::new(),
             commits: CommitTracker::default(),
             highest_block: AtomicU64::new(0),
         }
@@ -97,10 +101,14 @@ impl PostgresDatabase {
     }
 
     /// Logs in, and checks the version of the tables and the rights of the user. Changes nothing.
+    /// Returns a warning if the settings of the server can lose a commit.
     ///
     /// # Errors
     /// The database cannot be reached, or a replica could not use it.
-    pub async fn check(settings: PostgresSettings, within: Duration) -> Result<(), ConnectError> {
+    pub async fn check(
+        settings: PostgresSettings,
+        within: Duration,
+    ) -> Result<Option<String>, ConnectError> {
         schema::check(&Connector::new(settings).connect(within, &()).await?).await
     }
 
@@ -127,7 +135,11 @@ impl PostgresDatabase {
         let connection = self.connection().await?;
         let prepared = timeout(RESPONSE_TIMEOUT, schema::prepare_for_owner(&connection)).await;
         let prepared = prepared.map_err(|_| self.unanswered("use"))?;
-        prepared.map_err(|failure| self.error("use", failure))?;
+        if let Some(warning) = prepared.map_err(|failure| self.error("use", failure))? {
+            self.durability_warning.call_once(|| {
+                warn!(event = "database_not_durable", database = %self, "{warning}");
+            });
+        }
         self.pool.put(connection);
         Ok(())
     }

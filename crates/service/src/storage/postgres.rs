@@ -28,6 +28,8 @@ pub struct DatabaseCheck {
     pub place: String,
     /// Why the bridge cannot use it; `None` if it can.
     pub why_not: Option<String>,
+    /// The settings with which the database can lose messages of the shared queue, and the remedy.
+    pub warning: Option<String>,
 }
 
 /// The store of a configuration with `store.postgres`.

@@ -432,13 +432,21 @@ impl ConnectReport {
     /// The text for people.
     pub(crate) fn render(&self, paint: ColorMode) -> String {
         let mut out = String::new();
-        if let Some(DatabaseCheck { place, why_not }) = &self.database {
+        if let Some(DatabaseCheck {
+            place,
+            why_not,
+            warning,
+        }) = &self.database
+        {
             let state = match why_not {
                 None => paint.green("can be reached, and the user has the rights that it needs"),
                 Some(why) => paint.red(&output::escape(why)),
             };
             // Writing into a String cannot fail.
             let _ = writeln!(out, "\n{place}: {state}");
+            if let Some(warning) = warning {
+                let _ = writeln!(out, "  {:<10} {warning}", "note");
+            }
         }
         if let Some(LeaseReport { store, why_not }) = &self.lease {
             let line = match why_not {
@@ -489,7 +497,13 @@ impl ConnectReport {
 
     /// The database as JSON.
     pub(crate) fn database_json(&self) -> Option<Value> {
-        let DatabaseCheck { place, why_not } = self.database.as_ref()?;
-        Some(json!({ "place": place, "connected": why_not.is_none(), "why_not": why_not }))
+        let DatabaseCheck {
+            place,
+            why_not,
+            warning,
+        } = self.database.as_ref()?;
+        Some(
+            json!({ "place": place, "connected": why_not.is_none(), "why_not": why_not, "note": warning }),
+        )
     }
 }

@@ -267,6 +267,22 @@ async fn check(installation: &Installation) -> (bool, String) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn settings_that_can_lose_a_commit_are_named_in_the_log_and_by_check() {
+    // The databases of the tests have `fsync = off`.
+    let mut group = Group::start(1, Reading::Shared).await;
+    group.until_logged(0, "database_not_durable").await;
+    let (passed, said) = check(&group.replicas[0].installation).await;
+    assert!(passed && said.contains("has `fsync = off`, so"), "{said}");
+
+    // Without a synchronous standby, `remote_write` does no harm.
+    let weak = "ALTER DATABASE bridge SET synchronous_commit = remote_write";
+    group.database.sql(weak).await;
+    group.database.set("fsync", "on").await;
+    let (passed, said) = check(&group.replicas[0].installation).await;
+    assert!(passed && !said.contains("power failure"), "{said}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_replica_without_its_login_or_its_rights_is_not_ready_and_says_why() {
     // This replica has made the tables.
     let group = Group::start(1, Reading::Shared).await;

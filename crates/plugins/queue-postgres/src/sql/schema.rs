@@ -5,7 +5,7 @@ use bridge_postgres::{ConnectError, Connection, Prepare, TableRights, cause};
 use tokio_postgres::Error;
 use tokio_postgres::error::SqlState;
 
-use super::{BEGIN, one, progress, retained};
+use super::{BEGIN, durability, one, progress, retained};
 
 /// Only one replica at a time makes the tables. The number is the text `queue` in ASCII.
 const LOCK_SCHEMA: &str = "SELECT pg_advisory_xact_lock(x'7175657565'::bigint)";
@@ -50,23 +50,26 @@ impl Prepare for SchemaSetup {
     }
 }
 
-/// Checks the rights of a replica and the version of the tables. Changes nothing.
-pub(super) async fn check(client: &Connection) -> Result<(), ConnectError> {
+/// Checks the rights of a replica and the version of the tables. Changes nothing. Returns the
+/// [warning](durability::warning) about the settings of the server.
+pub(super) async fn check(client: &Connection) -> Result<Option<String>, ConnectError> {
     client.check_rights(&RIGHTS, true).await?;
     client.check_rights(&TRAIL_RIGHTS, true).await?;
     if client.has_table("bridge_schema").await? {
         check_version(version(client).await?)?;
     }
-    Ok(())
+    Ok(durability::warning(client).await?)
 }
 
-/// Checks the rights of a replica, and makes all tables that it needs.
-pub(super) async fn prepare_for_owner(client: &Connection) -> Result<(), ConnectError> {
+/// Checks the rights of a replica, and makes all tables that it needs. Returns the same warning as [`check`].
+pub(super) async fn prepare_for_owner(client: &Connection) -> Result<Option<String>, ConnectError> {
     // An idle connection may be silent, which only the beginning of a transaction notices.
     client.begin(BEGIN).await?;
     client.check_rights(&RIGHTS, true).await?;
+    let warning = durability::warning(client).await?;
     client.batch_execute("COMMIT").await?;
-    create(client, true).await
+    create(client, true).await?;
+    Ok(warning)
 }
 
 /// Only an owner raises the version and adds what older tables lack: a reader needs neither, and may lack

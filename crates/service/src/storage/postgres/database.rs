@@ -98,14 +98,17 @@ pub async fn check_database(config: &Config, limit: Duration) -> Option<Database
     let checking = async {
         match queue {
             Some(_) => PostgresDatabase::check(database.clone(), limit).await,
-            None => PostgresLease::check(database.clone(), limit).await,
+            None => PostgresLease::check(database.clone(), limit)
+                .await
+                .map(|()| None),
         }
     };
     let connected = timeout(limit, checking).await;
     let connected = connected.unwrap_or(Err(ConnectError::TimedOut { after: limit }));
     Some(DatabaseCheck {
         place: database.to_string(),
-        why_not: connected.err().map(|failure| failure.to_string()),
+        why_not: connected.as_ref().err().map(ToString::to_string),
+        warning: connected.ok().flatten(),
     })
 }
 
