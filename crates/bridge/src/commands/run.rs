@@ -1,5 +1,6 @@
 //! `mqtt-bridge run`: reads the configuration, starts the log, and runs the bridge.
 
+mod data_dir;
 mod process;
 
 use std::io::{self, IsTerminal as _};

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use bridge_service::Config;
-use bridge_service::{ConfigFile, Environment, Service};
+use bridge_service::{ConfigFile, Environment, Service, StoreConfig};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
@@ -58,12 +58,19 @@ pub(crate) fn run(config: Config, mut environment: Environment) -> anyhow::Resul
 async fn serve(config: Config, environment: Environment) -> anyhow::Result<()> {
     // Listen for signals before anything starts, so that no signal is lost.
     let mut signals = Signals::listen(environment.file.clone())?;
+    let has_journal = config.store.name == StoreConfig::default().name;
+    let journal_folder = has_journal.then(|| config.data_dir.clone());
     let starting = Service::start(config, environment);
     let Some(service) = unless_signalled(starting, signals.next()).await else {
         return Ok(());
     };
+    let service = service?;
+    // Only now the folder exists, and its disk is known to answer.
+    if let Some(folder) = journal_folder {
+        super::data_dir::warn_if_temporary(&folder);
+    }
     let stop = CancellationToken::new();
-    let mut running = pin!(service?.run_until(stop.cancelled()));
+    let mut running = pin!(service.run_until(stop.cancelled()));
     tokio::select! {
         ended = &mut running => return Ok(ended.map(drop)?),
         name = signals.next() => {
