@@ -27,7 +27,8 @@ pub(crate) fn note(
         (
             true,
             "while the bridge is stopped, and for a second after the local broker has started, messages of \
-             QoS 0 are lost; after a crash, others can arrive twice, also with QoS 2",
+             QoS 0 are lost; after a crash, others can arrive twice, unless \
+             `mqtt-bridge check` says \"exactly once\" for their route",
         ),
         (
             outgoing > 0,
@@ -88,6 +89,6 @@ pub(crate) fn note(
         notes.limit(&block.head.line, text);
     }
     for route in routes {
-        route.note_limits(notes);
+        route.note_limits(is_clean, notes);
     }
 }

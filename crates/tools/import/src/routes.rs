@@ -219,20 +219,22 @@ fn note_sys_topics(route: &ImportedRoute<'_>, notes: &mut ImportNotes) {
 }
 
 impl ImportedRoute<'_> {
-    /// Whether the route asks for the retained messages with each connection, as Mosquitto does. After a
-    /// kill, the old value of one broker could then replace the new value of the other. With QoS 0 that
-    /// is the smaller risk: else no value of an outage would ever cross.
+    /// Whether the route asks for the retained messages with each connection, as Mosquitto does. On a
+    /// two-way route, a broker that has crashed could then set the other one back to its last save. With QoS 0
+    /// that is the smaller risk: else no value of an outage would ever cross.
     const fn always_replays(&self) -> bool {
         self.qos == 0 || !self.is_two_way
     }
 
-    /// Notes where this route does worse than its lines.
-    pub(crate) fn note_limits(&self, notes: &mut ImportNotes) {
+    /// Notes where this route does worse than its lines. `is_clean` says whether the remote session is ephemeral.
+    pub(crate) fn note_limits(&self, is_clean: bool, notes: &mut ImportNotes) {
         for (filter, Directive { line, .. }) in self.filters.iter().zip(&self.lines) {
-            if self.is_two_way {
-                let text = "on a two-way route, the older retained message can come back if a topic changes just before \
-                            a crash of the bridge, and again before its start; after a crash, publish such values again";
+            if self.is_two_way && is_clean {
+                let text = "on a two-way route with `cleansession true`, the older retained message can come back if a topic \
+                            changes while the bridge is stopped; remove `session_mode` if the remote broker keeps sessions";
                 notes.limit(line, text);
+            }
+            if self.is_two_way {
                 let text = "on a two-way route, the retained messages that the bridge sends again to a broker without its session \
                             can replace one that is published there at the same time; to prevent that, set `restore_retained: false`";
                 notes.limit(line, text);

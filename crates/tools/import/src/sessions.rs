@@ -506,8 +506,8 @@ impl SessionTranslator<'_> {
             self.notes.needs_action(&option.line, text);
         }
         if let Some(option) = options.enabled("bridge_require_ocsp", self.notes) {
-            let text = "`bridge_require_ocsp` is not translated: the bridge does not notice a revoked certificate; \
-                        to accept only one certificate, use `tls.pinned_certificate_file`";
+            let text = "`bridge_require_ocsp` is not translated: the bridge does not use OCSP; to refuse revoked \
+                        certificates, set `tls.crl_file` to the revocation list of the authority";
             self.notes.differs(&option.line, text);
         }
     }

@@ -402,6 +402,16 @@ fn each_way_to_do_worse_is_named_only_where_it_applies() {
             "topic t in 1\ncleansession true",
             "topic t in 1",
         ),
+        (
+            "can come back",
+            "topic t both 1\ncleansession true",
+            "topic t both 1",
+        ),
+        (
+            "`tls.crl_file`",
+            "topic t\nbridge_cafile ca.pem\nbridge_require_ocsp true",
+            "topic t\nbridge_cafile ca.pem",
+        ),
         ("matches no `topic`", "topic t both", "topic t"),
         ("their order", "topic a\ntopic b out 1", "topic a\ntopic b"),
         ("4 MiB", "topic t", "topic t\nmax_packet_size 9000000"),
