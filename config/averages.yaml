@@ -8,7 +8,7 @@ sessions:
   cloud: { url: "mqtt://localhost:1884", client_id: plant-7-up }
 
 routes:
-  averages:                             # sensors/boiler  {"value": 21.5, "time": MILLISECONDS_SINCE_1970}
+  averages:                             # sensors/boiler  {"value": 21.5, "time": SECONDS_SINCE_1970}
     from: { session: plant, topics: ["sensors/+"], retained_replays: skip }
     steps:
       - time: .time
