@@ -125,9 +125,17 @@ pub(crate) enum ClientError {
         /// The process that uses it.
         holder: String,
     },
-    /// The command reads or changes a data folder, but the messages are in a database.
+    /// The command reads a data folder, but the messages are in a database.
     #[error("the messages of this bridge wait in {database}, and not in its data folder")]
     InDatabase {
+        /// The database.
+        database: String,
+    },
+    /// The command has `--offline`, but the messages are in a database.
+    #[error(
+        "--offline changes only the data folder, but the messages of this bridge wait in {database}"
+    )]
+    OfflineWithSharedQueue {
         /// The database.
         database: String,
     },
@@ -253,6 +261,11 @@ impl ClientError {
             Self::InDatabase { .. } => Some(
                 "ask a running bridge with `mqtt-bridge status`, `mqtt-bridge find` or `mqtt-bridge dead-letters`, \
                  or ask the database with psql: SELECT * FROM bridge_waiting"
+                    .to_owned(),
+            ),
+            Self::OfflineWithSharedQueue { .. } => Some(
+                "leave out --offline to ask a running replica. To change a journal from before the \
+                 shared queue, use a copy of the file without `store`"
                     .to_owned(),
             ),
             Self::Refused { problem, token, .. } => match problem.status {

@@ -131,7 +131,13 @@ pub(crate) fn write<T>(
     args: &ConnectionArgs,
     command: impl AsyncFnOnce(&AdminClient) -> anyhow::Result<T>,
 ) -> anyhow::Result<T> {
-    let config = require_journal(registry().load(&args.config_file()?)?.0)?;
+    let (config, _) = registry().load(&args.config_file()?)?;
+    require_known_store(&config)?;
+    // The folder may still have an old journal. A change of it would look like one of the shared queue.
+    if let Some(queue) = config.shared_queue() {
+        let database = queue.database.to_string();
+        return Err(ClientError::OfflineWithSharedQueue { database }.into());
+    }
     // Standard error gets the audit log, and the damage that is found when the journal is opened.
     logging::start_unbuffered("warn".parse()?)?;
     let journal = Arc::new(open_journal(&config)?);
@@ -147,12 +153,6 @@ pub(crate) fn write<T>(
     let result = block_on(server.serve(command));
     journal.close();
     result
-}
-
-/// Whether the configuration has a shared queue beside the journal that [`write`] would change.
-pub(crate) fn has_shared_queue(args: &ConnectionArgs) -> anyhow::Result<bool> {
-    let config = require_journal(registry().load(&args.config_file()?)?.0)?;
-    Ok(config.shared_queue().is_some())
 }
 
 /// A snapshot of the journal, for commands that show what the admin API does not have.

@@ -75,11 +75,6 @@ pub(super) fn run(args: &DeleteArgs) -> anyhow::Result<ExitCode> {
         Ok(job.as_ref().map_or(exit::status(false), jobs::exit_status))
     };
     if args.offline {
-        if !args.keep_archive && local::has_shared_queue(&args.remote.connection)? {
-            let wrong = "--offline reaches only the journal, but the archive is in the database, with \
-                         other messages. Add --keep-archive, or delete at a running bridge";
-            return Err(UsageError(wrong.to_owned()).into());
-        }
         return local::write(&args.remote.connection, command);
     }
     remote::connect(&args.remote.connection, command)

@@ -125,6 +125,31 @@ async fn an_offline_change_is_refused_while_a_bridge_runs() {
     assert_eq!(stable_files(), before);
 }
 
+#[cfg(feature = "postgres")]
+#[tokio::test]
+async fn an_offline_change_is_refused_with_a_shared_queue_also_if_an_old_journal_is_left() {
+    let (folder, journal) = a_folder().await;
+    journal.close();
+    let store = "store: { postgres: { url: 'postgres://bridge@localhost:5433/bridge' } }";
+    let file = folder.path().join("bridge.yaml");
+    std::fs::write(file, format!("{CONFIG}{store}\n")).unwrap();
+    let before = files(folder.path());
+    for command in [
+        "redrive --all --yes",
+        "delete --all --keep-archive --yes",
+        "queue reassign alarms/cloud --to telemetry/cloud --yes",
+    ] {
+        let answer = done(folder.path(), &[command]);
+        assert!(answer.contains("exit status 3"), "{answer}");
+        assert!(answer.contains("ask a running replica"), "{answer}");
+    }
+    assert_eq!(files(folder.path()), before);
+
+    configured(folder.path());
+    let answer = done(folder.path(), &["delete --route alarms --yes"]);
+    assert!(answer.contains("exit status 0"), "{answer}");
+}
+
 #[test]
 fn an_offline_command_creates_no_journal() {
     let folder = tempfile::tempdir().unwrap();
