@@ -29,7 +29,7 @@ const TRAIL_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_TEXT: usize = 2_000;
 
 /// Each action that the trail can have. `purge` is from earlier releases.
-pub(crate) const ACTIONS: [&str; 21] = [
+pub const ACTIONS: [&str; 21] = [
     "cancel",
     "delete",
     "export",

@@ -50,7 +50,7 @@ pub mod types;
 pub use admin::{Admin, AdminOptions};
 pub use api::openapi::openapi;
 pub use api::resend::resume_resends;
-pub use audit::{AuditGuard, AuditRecord, Auditor, NotRecorded};
+pub use audit::{ACTIONS, AuditGuard, AuditRecord, Auditor, NotRecorded};
 pub use auth::{AccessRole, NamedToken, Token, TokenOrigin};
 pub use bridge::{
     BridgeInfo, LeaseHolder, LeaseStatus, ManagedBridge, ReloadError, SessionSummary,

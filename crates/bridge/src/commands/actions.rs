@@ -4,6 +4,7 @@ use std::process::ExitCode;
 
 use bridge_control::EntryId;
 use bridge_core::MessageId;
+use bridge_dlq_admin::ACTIONS;
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{ActionPage, ActionQuery, ActionView};
 use clap::Args;
@@ -14,28 +15,6 @@ use crate::args::time::{self, TimeArg};
 use crate::client::{AdminClient, local};
 use crate::output::{self, Column, Text};
 
-/// The kinds of actions that the trail has.
-const KINDS: [&str; 18] = [
-    "redrive",
-    "resend",
-    "search",
-    "delete",
-    "give-up",
-    "import",
-    "inject",
-    "try",
-    "pause",
-    "resume",
-    "reconnect",
-    "resync",
-    "cancel",
-    "reload",
-    "read",
-    "export",
-    "tap with payloads",
-    "forbidden",
-];
-
 /// The arguments of `mqtt-bridge actions`.
 #[derive(Debug, Args)]
 pub(crate) struct ActionsArgs {
@@ -43,7 +22,7 @@ pub(crate) struct ActionsArgs {
     #[arg(long, value_name = "NAME")]
     who: Option<String>,
     /// Only actions of this kind
-    #[arg(long, value_name = "KIND", value_parser = KINDS)]
+    #[arg(long, value_name = "KIND", value_parser = ACTIONS)]
     action: Option<String>,
     /// Only actions on this entry, such as telemetry~cloud~4711~9c1f03ab
     #[arg(long, value_name = "ENTRY")]

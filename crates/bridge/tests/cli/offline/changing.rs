@@ -150,6 +150,21 @@ async fn an_offline_change_is_refused_with_a_shared_queue_also_if_an_old_journal
     assert!(answer.contains("exit status 0"), "{answer}");
 }
 
+#[tokio::test]
+async fn actions_can_be_selected_by_each_kind_that_the_api_knows() {
+    let (folder, journal) = a_folder().await;
+    journal.close();
+    let select = |kind: &str| {
+        let args = ["actions", "--action", kind, "--data-dir", "data"];
+        said(&bridge(folder.path(), &args))
+    };
+    for kind in bridge_dlq_admin::ACTIONS {
+        let answer = select(kind);
+        assert!(answer.starts_with("exit status 0"), "{answer}");
+    }
+    assert!(select("leaf").starts_with("exit status 2"));
+}
+
 #[test]
 fn an_offline_command_creates_no_journal() {
     let folder = tempfile::tempdir().unwrap();
