@@ -3671,7 +3671,7 @@ components:
           type: array
           items:
             type: string
-          description: The messages that may stay behind even when the replica has left, in words.
+          description: What the operator has to check when the replica has left, in words.
     List_BindingView:
       type: object
       description: A complete list.

@@ -54,7 +54,7 @@ pub trait ManagedBridge: Send + Sync + 'static {
     fn member_ids(&self) -> Vec<String> {
         Vec::new()
     }
-    /// The messages that may stay behind even when this replica has left, in words.
+    /// What the operator has to check when this replica has left, in words.
     fn leave_warnings(&self) -> Vec<String> {
         Vec::new()
     }

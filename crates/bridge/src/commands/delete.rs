@@ -98,6 +98,11 @@ async fn is_confirmed(
     else {
         return Ok(false);
     };
+    if counts.archived > 0 {
+        output::eprint(
+            "a resend cannot use the archived messages afterwards; --keep-archive keeps them\n",
+        )?;
+    }
     let (messages, target) = (jobs::describe_deleted(counts), client.target());
     confirm::ask(&format!("Delete {messages} of {target} for good"))
 }

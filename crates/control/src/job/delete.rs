@@ -218,6 +218,11 @@ impl DeleteWorker {
         });
         self.name_remains();
         self.change(|job| job.notes.extend(places.iter().flatten().cloned()));
+        if !self.shared.runtime.trail.is_off() {
+            let note = "the record of this delete expires with `trail.keep`; for a proof, save the output of \
+                        `mqtt-bridge actions --action delete --json`";
+            self.note(note.to_owned());
+        }
         archive.and(places.map(drop)).and(known)
     }
 

@@ -364,7 +364,7 @@ pub struct LeaveView {
     /// What is left to do, in words.
     #[schema(example = json!(["binding telemetry/cloud: waiting messages: 457"]))]
     pub remaining: Vec<String>,
-    /// The messages that may stay behind even when the replica has left, in words.
+    /// What the operator has to check when the replica has left, in words.
     pub warnings: Vec<String>,
 }
 

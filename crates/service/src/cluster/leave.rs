@@ -18,7 +18,8 @@ pub(crate) fn member_ids(config: &Config) -> Vec<String> {
     members.map(|(_, it)| it.client_id.clone()).collect()
 }
 
-/// One line for each source that may keep messages at another broker than the connected one.
+/// One line for each source that may keep messages at another broker than the connected one, and one
+/// if the replica cannot know whether another member stays.
 pub(crate) fn leave_warnings(config: &Config) -> Vec<String> {
     let is_source = |name: &Name| {
         let mut routes = config.routes.iter();
@@ -36,7 +37,12 @@ pub(crate) fn leave_warnings(config: &Config) -> Vec<String> {
             )
         })
     });
-    warnings.collect()
+    let may_be_last = config.shared_queue().is_none().then(|| {
+        "if this was the last member, the broker keeps no new messages for the group; without a \
+         shared queue a replica cannot know that, so check that another member runs"
+            .to_owned()
+    });
+    warnings.chain(may_be_last).collect()
 }
 
 /// The configuration that a replica runs in place of `config` while it leaves.
@@ -90,14 +96,26 @@ routes:
     }
 
     #[test]
-    fn only_a_source_with_several_brokers_has_a_warning() {
+    fn only_a_source_with_several_brokers_has_a_warning_about_them() {
         let with_second = |url: &str| {
             let file = FILE.replace(url, &format!("[{url}, 'mqtt://spare']"));
-            leave_warnings(&leaving(&good(&file)))
+            let mut warnings = leave_warnings(&leaving(&good(&file)));
+            warnings.retain(|it| it.contains("several brokers"));
+            warnings
         };
         assert!(with_second("'mqtt://d'").is_empty());
         let warnings = with_second("'mqtt://a'");
         assert_eq!(warnings.len(), 1);
         assert!(warnings[0].starts_with("session group has several brokers"));
+    }
+
+    #[cfg(feature = "postgres")]
+    #[test]
+    fn only_a_replica_without_a_shared_queue_warns_that_it_may_be_the_last_member() {
+        let warnings = leave_warnings(&leaving(&good(FILE)));
+        assert_eq!(warnings.len(), 1);
+        assert!(warnings[0].starts_with("if this was the last member"));
+        let shared = format!("{FILE}store: {{ postgres: {{ url: 'postgres://u@localhost/x' }} }}");
+        assert!(leave_warnings(&leaving(&good(&shared))).is_empty());
     }
 }

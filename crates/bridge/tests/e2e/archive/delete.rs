@@ -286,6 +286,24 @@ async fn deleted_dead_letters_are_in_no_file_also_after_redrives_and_without_a_r
 }
 
 #[tokio::test]
+async fn a_delete_names_keep_archive_before_it_asks_and_the_expiry_of_its_record_at_its_end() {
+    let env = shop("").await;
+    env.publish([RawPublish::new("orders", payload(1))]).await;
+    env.until("it is delivered", |it| it.delivered == 1).await;
+    let (keeps, expires) = ("--keep-archive keeps them", "expires with `trail.keep`");
+    for (option, code, expected) in [
+        ("", 2, [true, false]),
+        (" --keep-archive", 2, [false, false]),
+        (" --yes", 0, [false, true]),
+    ] {
+        let said = env.ask(&format!("delete orders{option}")).await;
+        let all = said.all();
+        let found = [keeps, expires].map(|words| all.contains(words));
+        assert_eq!((said.code, found), (code, expected), "{all}");
+    }
+}
+
+#[tokio::test]
 async fn a_key_also_deletes_the_copy_at_a_route_that_has_no_keys() {
     let env = shop("").await;
     env.installation.edit(|text| {
