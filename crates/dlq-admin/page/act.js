@@ -20,11 +20,11 @@ const WAITS = [
 /** The colour, the name and the meaning of each outcome. @type {Record<string, string[]>} */
 const OUTCOMES = {
 	delivered: ['good', 'delivered', 'the broker has accepted it'],
-	refused: ['bad', 'refused again', 'it is a dead letter again'],
+	refused: ['bad', 'refused', 'it is a dead letter again'],
 	deferred: ['warn', 'deferred', 'refused as not authorized; the bridge retries it for some minutes'],
 	dropped: ['bad', 'dropped', 'a step or a policy of the configuration has dropped it'],
 	queued: ['busy', 'queued', 'at the end of its queue; it is sent in its turn'],
-	moved: ['busy', 'queued', 'at the end of its queue; it is sent in its turn'],
+	moved: ['busy', 'moved', 'at the end of its queue; it is sent in its turn'],
 	not_found: ['warn', 'not found', 'it has already been redriven or deleted'],
 	already_redriven: ['warn', 'already redriven', 'another redrive has already moved it'],
 	binding_not_found: ['bad', 'binding not found', 'the configuration has no such binding; the dead letter stays'],

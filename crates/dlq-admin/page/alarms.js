@@ -3,7 +3,7 @@
 import { cell, h, keyed, say, table } from './dom.js';
 import { ago, number, visible } from './format.js';
 
-const COLUMNS = ['Route', 'Cause', 'Raised'];
+const COLUMNS = ['Route', 'Cause', 'Since'];
 /** The number of rows. The API has more. */
 const SHOWN = 50;
 

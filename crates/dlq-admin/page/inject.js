@@ -29,7 +29,7 @@ export function inject() {
 	);
 	const retain = h('input', { type: 'checkbox', name: 'retain', id: 'f-retain' });
 	const send = h('button', { class: 'main needs-admin', disabled: true }, 'Send');
-	const trial = h('button', { class: 'needs-admin', disabled: true }, 'Try the steps without sending');
+	const trial = h('button', { class: 'needs-admin', disabled: true }, 'Explain without sending');
 	const said = h('div', { class: 'result' });
 	/** @type {RouteView[]} */
 	let known = [];
@@ -86,11 +86,11 @@ export function inject() {
 	const root = h(
 		'section',
 		{ class: 'narrow' },
-		h('h1', {}, 'Test message'),
+		h('h1', {}, 'Inject'),
 		h(
 			'p',
 			{ class: 'muted' },
-			'Puts one message into the queues of the route, as if its source had sent it. The destinations receive it like any other message.',
+			'Puts one test message into the queues of the route, as if its source had sent it. The destinations receive it like any other message.',
 		),
 		h(
 			'form',
@@ -116,7 +116,7 @@ export function inject() {
 		targets();
 		send.disabled = trial.disabled = known.length === 0;
 	};
-	return { root, title: 'Test message', refresh };
+	return { root, title: 'Inject', refresh };
 }
 
 /** @param {ExplainedBinding[]} bindings */
@@ -140,7 +140,7 @@ function explanation(bindings) {
 			? row(binding, 'bad', 'would refuse it', error)
 			: row(binding, count > 0 ? 'good' : 'calm', `would send ${many(count, 'message')}`, topic),
 	]);
-	announce('The steps were tried.');
+	announce('The steps are explained. Nothing was sent.');
 	return [
 		h('p', { class: 'notice' }, 'Nothing was sent.'),
 		table('Results of the steps', [['Step'], ['Outcome'], ['Result']], h('tbody', {}, rows)),
@@ -180,6 +180,6 @@ function outcome(route, answer) {
 				: 'It is not stored yet, because the disk is slow or fails. Its message id is ',
 			h('code', {}, answer.message_id),
 		),
-		table('Results of the test message', [['Binding'], ['Outcome'], ['Reason']], h('tbody', {}, rows)),
+		table('Results of the test message', [['Binding'], ['Verdict'], ['Reason']], h('tbody', {}, rows)),
 	];
 }

@@ -15,7 +15,7 @@ export function outcomes(job) {
 	const { queued = 0, delivered = 0, refused = 0, deferred = 0, dropped = 0 } = job.outcomes ?? {};
 	if (job.deleted)
 		return `${job.dry_run ? 'dry run: ' : ''}${number(job.deleted.waiting)} waiting, ${many(job.deleted.dead_letters, 'dead letter')}, ${number(job.deleted.archived)} archived`;
-	if (job.dry_run && job.kind === 'resend') return `dry run: ${number(queued)} would be sent`;
+	if (job.dry_run && job.kind === 'resend') return `dry run: ${number(queued)} would be resent`;
 	const counts = {
 		delivered,
 		[job.of_dead_letters ? 'refused again' : 'refused']: refused,
@@ -86,7 +86,7 @@ export function jobs() {
 						['State'],
 						['Progress'],
 						['Done', 'num'],
-						['Not done'],
+						['Failed'],
 						['Result'],
 						['Started'],
 						['Actions', 'unseen'],
@@ -123,7 +123,7 @@ function make(job, cancel) {
 		cell('State', ''),
 		cell('Progress', '', h('progress', { 'aria-label': `Progress of the ${job.kind}` }), h('span', { class: 'sub' })),
 		cell('Done', 'num'),
-		cell('Not done', ''),
+		cell('Failed', ''),
 		cell('Result', '', h('span', {}), h('span', { class: 'sub' })),
 		cell('Started', 'when', h('time', { datetime: job.started, title: `${job.started} (UTC)` }, local(job.started))),
 		cell(
@@ -151,7 +151,7 @@ function display(row, job) {
 	bar.max = Math.max(1, job.among);
 	bar.value = job.state === 'done' ? bar.max : job.looked_at;
 	const held = job.held_up.map(({ route, binding, by }) => ` · held up at ${route}/${binding}: ${words(by)}`);
-	say(text, `checked ${number(job.looked_at)} of ${number(job.among)}, ${number(job.matched)} match${held.join('')}`);
+	say(text, `looked at ${number(job.looked_at)} of ${number(job.among)}, ${number(job.matched)} match${held.join('')}`);
 	say(done, number(job.done));
 	const left = Object.entries(job.failed);
 	say(failed, left.length === 0 ? '–' : left.map(([word, count]) => `${number(count)} ${words(word)}`).join(', '));

@@ -233,8 +233,8 @@ function facts(whole) {
 		{ class: 'card' },
 		h('div', { class: 'card-head' }, h('h2', {}, 'Details')),
 		list([
-			['Given up', when(whole.last_refusal)],
-			['First refused', whole.reason !== 'step_failed' && when(whole.first_refusal)],
+			['First refusal', whole.reason !== 'step_failed' && when(whole.first_refusal)],
+			[whole.reason === 'step_failed' ? 'Step failed' : 'Last refusal', when(whole.last_refusal)],
 			['Attempts', number(whole.attempts)],
 			['Received', when(whole.received)],
 			['Replica', whole.replica && visible(whole.replica)],
@@ -249,7 +249,7 @@ function facts(whole) {
 					h('a', { href: `#/messages?search=${encodeURIComponent(whole.original_id)}` }, code(whole.original_id)),
 			],
 			[
-				'Caused by',
+				'Redriven from',
 				whole.cause &&
 					whole.cause.redrives > 0 && [
 						code(whole.cause.message_id),
@@ -258,7 +258,10 @@ function facts(whole) {
 			],
 			['Payload format', properties.payload_format == null ? undefined : ['bytes', 'UTF-8'][properties.payload_format]],
 			['Content type', properties.content_type && code(properties.content_type)],
-			['Expiry', properties.message_expiry != null && `${number(properties.message_expiry)} s when it was received`],
+			[
+				'Message expiry',
+				properties.message_expiry != null && `${number(properties.message_expiry)} s when it was received`,
+			],
 			['Response topic', properties.response_topic && code(properties.response_topic)],
 			['Correlation data', properties.correlation_data && code(hex(fromBase64(properties.correlation_data)).trim())],
 			...properties.user_properties.map(([name, value]) => [h('code', {}, visible(name)), visible(value)]),

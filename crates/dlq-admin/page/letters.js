@@ -46,7 +46,7 @@ const COLUMNS = [
 	['Binding'],
 	['Given up'],
 	['Attempts', 'num'],
-	['Size', 'num'],
+	['Payload', 'num'],
 ];
 
 /** The address of the latest list, for the link back from a single dead letter. */
@@ -288,7 +288,7 @@ export function letters(hash) {
 				h('span', { class: 'muted' }, ago(letter.last_refusal)),
 			),
 			cell('Attempts', 'num', number(letter.attempts)),
-			cell('Size', 'num', bytes(letter.payload_bytes)),
+			cell('Payload', 'num', bytes(letter.payload_bytes)),
 		);
 	}
 

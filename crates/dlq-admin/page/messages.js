@@ -28,7 +28,7 @@ const KINDS = {
 };
 const VIEWS = [
 	['', 'each message'],
-	['topics', 'silent topics'],
+	['topics', 'by topic'],
 ];
 const COLUMNS = [['Topic'], ['Where it is'], ['Binding'], ['Received'], ['Actions', 'unseen']];
 
@@ -85,7 +85,7 @@ export function messages(hash) {
 			hidden: true,
 			click: () => askResend(undefined, { filter: { ...subjects(text)[0], ...narrowed } }),
 		},
-		'Send all that match again',
+		'Resend all that match',
 	);
 	const save = h(
 		'button',
@@ -318,11 +318,13 @@ export function messages(hash) {
 	function againButton(message, { id }) {
 		const { entry } = message;
 		const original = message.reason === 'step_failed' ? undefined : 'archived';
+		const isDeadLetter = message.state === 'dead_letter';
 		const click = () =>
-			message.state === 'dead_letter' && entry
+			isDeadLetter && entry
 				? sendAgain({ ids: [entry], letters: [{ ...message, id: entry, original_id: id, original }] })
 				: askResend([nameOf(message)], { filter: { id } });
-		return h('button', { type: 'button', class: 'small needs-operator', click }, 'Send again');
+		const label = isDeadLetter ? 'Send again' : 'Resend';
+		return h('button', { type: 'button', class: 'small needs-operator', click }, label);
 	}
 
 	/** @param {MessageView} message */

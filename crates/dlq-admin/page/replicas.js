@@ -4,7 +4,7 @@ import { cell, h, keyed, say, showPill, table } from './dom.js';
 import { STATES, ago, number, rate, visible, words } from './format.js';
 import { groups, nameOf, sums } from './model.js';
 
-const NUMBERS = ['In/s', 'Out/s', 'Queued', 'Deferred', 'Dead letters', 'Seen'];
+const NUMBERS = ['Received/s', 'Delivered/s', 'Queued', 'Deferred', 'Dead letters', 'Seen'];
 /** The number of bindings that are named for each state other than `live`. */
 const NAMED = 3;
 

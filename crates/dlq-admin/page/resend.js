@@ -208,7 +208,7 @@ function progress(job) {
 		{ running: job.dry_run ? 'Counting' : 'So far', done: job.dry_run ? 'Counted' : 'Done' }[job.state] ??
 		`The job is ${job.state}`;
 	const result = job.dry_run
-		? `${many(job.outcomes?.queued ?? 0, 'message')} would be sent`
+		? `${many(job.outcomes?.queued ?? 0, 'message')} would be resent`
 		: outcomes(job) || 'nothing was sent';
 	return `${state}: ${many(job.matched, 'original')} found; ${result}${failed}.${gaps ? ` More may be missing in ${many(gaps, 'gap')}.` : ''}`;
 }

@@ -12,8 +12,8 @@ const FEW = 3;
 const [FIRST, MORE] = [5, 25];
 /** The title of each column with numbers, and the word that follows the number on a phone. */
 const NUMBERS = [
-	['In/s', 'in/s'],
-	['Out/s', 'out/s'],
+	['Received/s', 'received/s'],
+	['Delivered/s', 'delivered/s'],
 	['Queued', 'queued'],
 	['Oldest', 'oldest'],
 	['Deferred', 'deferred'],
@@ -283,11 +283,7 @@ function makeFacts(route) {
 				'div',
 				{},
 				h('span', { class: 'muted' }, 'takes ', topics, ` · ${words(route.delivery)}`, expected),
-				h(
-					'a',
-					{ href: `#/tail${query({ route: route.name })}`, 'aria-label': `Live tail of ${route.name}` },
-					'Live tail',
-				),
+				h('a', { href: `#/tail${query({ route: route.name })}`, 'aria-label': `Tap ${route.name}` }, 'Tap'),
 			),
 		),
 	);

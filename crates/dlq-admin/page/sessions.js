@@ -54,12 +54,7 @@ export function sessions() {
 		},
 	});
 	const foot = h('tbody', { class: 'more' }, h('tr', {}, h('td', { colspan: 5 }, more)));
-	const list = table(
-		'Sessions',
-		[['Session'], ['Address'], ['Reads as'], ['Writes as'], ['Actions', 'unseen']],
-		body,
-		foot,
-	);
+	const list = table('Sessions', [['Session'], ['Broker'], ['Reads'], ['Writes'], ['Actions', 'unseen']], body, foot);
 	list.classList.add('rows', 'sessions');
 	const root = h('div', { class: 'part' }, h('div', { class: 'part-head' }, h('h2', {}, 'Sessions'), count), list);
 	let limit = FIRST;

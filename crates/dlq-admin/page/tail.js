@@ -41,7 +41,7 @@ export function tail(hash) {
 	const root = h(
 		'section',
 		{ left: stop },
-		h('h1', {}, 'Live tail'),
+		h('h1', {}, 'Tap'),
 		form(wanted),
 		h(
 			'div',
@@ -118,7 +118,7 @@ export function tail(hash) {
 				h(
 					'tr',
 					{ class: 'gap' },
-					h('td', { colspan: COLUMNS.length }, 'The tail was interrupted here. Messages may be missing.'),
+					h('td', { colspan: COLUMNS.length }, 'The tap was interrupted here. Messages may be missing.'),
 				),
 			);
 		hasGap = false;
@@ -130,7 +130,7 @@ export function tail(hash) {
 	function refresh() {
 		if (isWanted && !tap) start();
 	}
-	return { root, title: 'Live tail', refresh };
+	return { root, title: 'Tap', refresh };
 }
 
 /** @param {TapEvent} message */
@@ -182,7 +182,7 @@ function form(wanted) {
 	};
 	return h(
 		'form',
-		{ class: 'filters two', role: 'search', 'aria-label': 'Live tail', submit },
+		{ class: 'filters two', role: 'search', 'aria-label': 'Tap', submit },
 		h(
 			'div',
 			{ class: 'wide' },

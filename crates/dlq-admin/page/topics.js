@@ -16,7 +16,7 @@ export async function topics(selection) {
 			{},
 			h('th', { scope: 'row', class: 'topic' }, visible(topic)),
 			cell(
-				'Last message',
+				'Last received',
 				'when',
 				h('a', { href: `#/messages${query({ search: id })}` }, `${local(last)}, ${ago(last)}`),
 			),
@@ -25,7 +25,7 @@ export async function topics(selection) {
 	);
 	const more = total > items.length ? `; these ${items.length} have been silent for the longest time` : '';
 	return {
-		element: table('Topics', [['Topic'], ['Last message'], ['Messages', 'num']], h('tbody', {}, rows)),
+		element: table('Topics', [['Topic'], ['Last received'], ['Messages', 'num']], h('tbody', {}, rows)),
 		text: many(total, 'topic') + more,
 		gaps: gaps.map(localTimes),
 	};

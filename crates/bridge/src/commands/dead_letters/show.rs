@@ -187,7 +187,7 @@ fn add_refusal(text: &mut Text, letter: &DeadLetterView) {
         text.field("  attempts", letter.attempts);
     }
     text.optional("  replica", letter.replica.as_ref());
-    text.optional("  topic there", letter.destination_topic.as_ref());
+    text.optional("destination topic", letter.destination_topic.as_ref());
 }
 
 /// Adds everything about the message, up to the size of its payload.

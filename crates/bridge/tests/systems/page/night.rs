@@ -77,7 +77,7 @@ async fn i32_the_page_shows_an_outage_a_loss_a_kill_a_greedy_filter_and_a_silent
     page.click("option", "meters").await;
     page.fill("topic", "meters/2").await;
     page.fill("payload", "7").await;
-    page.click("button", "Try the steps without sending").await;
+    page.click("button", "Explain without sending").await;
     page.browser.sees("would send 0 messages").await;
     assert_eq!(page.violations().await, Vec::<String>::new());
 }

@@ -94,7 +94,9 @@ async fn a_large_selection_becomes_a_job_that_shows_its_progress(deployment: Dep
     browser.sees("The job has started").await;
     page.click("a", "Show the jobs").await;
     browser.sees("done").await;
-    browser.sees("checked 10,200 of 10,200, 10,200 match").await;
+    browser
+        .sees("looked at 10,200 of 10,200, 10,200 match")
+        .await;
     fixture.dead_letters(0).await;
     let came = at_cloud.collect(10_200, TIMEOUT).await.unwrap();
     let numbers = came.iter().map(|it| it.text().parse().unwrap());
@@ -133,7 +135,7 @@ async fn a_stalled_job_shows_where_and_why_until_it_continues(deployment: Deploy
     let resume = "//button[@aria-label='Resume telemetry/cloud']";
     browser.find(resume).await.click().await;
     page.go("#/jobs").await;
-    browser.sees("checked 5 of 5, 5 match").await;
+    browser.sees("looked at 5 of 5, 5 match").await;
     browser
         .until("document.querySelector('tbody').innerText.includes('done')")
         .await;

@@ -192,7 +192,7 @@ async fn a_message_refused_again_is_shown_with_its_reason_and_the_new_dead_lette
     page.click("button", "Send again").await;
     browser.sees("Redrive 1 dead letter?").await;
     page.click("button", "Redrive").await;
-    browser.sees("1 refused again").await;
+    browser.sees("1 refused").await;
     browser
         .sees("packet_too_large; it is a dead letter again")
         .await;

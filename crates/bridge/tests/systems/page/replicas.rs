@@ -147,7 +147,7 @@ async fn i41_the_page_works_behind_a_balancer_as_with_one_process() {
     page.click("button", "Redrive").await;
     browser.sees("9 delivered").await;
     page.click("button", "Close").await;
-    page.click("a", "Live tail").await;
+    page.click("a", "Tap").await;
     browser.sees("Listening at replica replica-").await;
     page.click("button", "Log out").await;
     browser.sees("You have logged out.").await;

@@ -132,7 +132,7 @@ async fn a_delivered_order_shows_what_was_sent_and_is_sent_again_only_with_the_c
     let file = recipe.installation.config_path();
     let text = std::fs::read_to_string(&file).unwrap();
     std::fs::write(file, text.replace("/ 10)", "/ 100)")).unwrap();
-    page.click("button", "Send again").await;
+    page.click("button", "Resend").await;
     browser
         .sees("the configuration file differs from what runs")
         .await;
@@ -205,7 +205,7 @@ async fn a_list_that_shows_a_part_of_a_period_counts_all_of_it_before_it_sends_o
         browser.sees(expected).await;
     }
 
-    page.click("button", "Send all that match again").await;
+    page.click("button", "Resend all that match").await;
     browser.sees("Resend 120 messages").await;
     publish(&plant, &[order(120)]).await;
     recipe.settled("telemetry", "to-cloud", 121, 0).await;

@@ -16,7 +16,7 @@ async fn each_role_sees_its_name_and_only_the_controls_that_it_may_use(deploymen
     fixture.dead_letters(1).await;
     let page = PageDriver::at(&fixture).await;
     let browser = &page.browser;
-    let all = ["top-secret", "Pause", " again", "Delete", "Test message"];
+    let all = ["top-secret", "Pause", " again", "Delete", "Inject"];
     for (token, name, allowed) in [
         (VIEWER, "victor viewer", 0),
         (READ_ONLY, "read-only reader", 1),
@@ -32,7 +32,7 @@ async fn each_role_sees_its_name_and_only_the_controls_that_it_may_use(deploymen
         browser.sees("sensors/refused").await;
         seen += &browser.text().await;
         page.click("a", "sensors/refused").await;
-        browser.sees("First refused").await;
+        browser.sees("First refusal").await;
         seen += &browser.text().await;
         let shown: Vec<_> = all.into_iter().filter(|text| seen.contains(text)).collect();
         assert_eq!(shown, all[..allowed], "{name}");

@@ -138,7 +138,7 @@ async fn screenshots() {
     picture_of(&page, "tail", &[LIGHT], (1280, 620)).await;
 
     page.go("#/messages?search=kiln/zone").await;
-    browser.sees("Send all that match again").await;
+    browser.sees("Resend all that match").await;
     picture(&page, "messages", &[LIGHT]).await;
 
     page.go("#/dead-letters").await;

@@ -27,7 +27,7 @@ async fn the_tail_shows_the_messages_of_a_route_while_they_pass_and_ends_with_it
     let fixture = PageFixture::start(Deployment::Single).await;
     let page = PageDriver::logged_in(&fixture).await;
     let browser = &page.browser;
-    let link = "//a[@aria-label='Live tail of telemetry']";
+    let link = "//a[@aria-label='Tap telemetry']";
     browser.find(link).await.click().await;
     browser.sees("Listening").await;
     let topics = ["alarms/fire", "sensors/line-1/speed", "sensors/kiln"];
