@@ -1,4 +1,4 @@
-# Keeps the latest status of each gateway in PostgreSQL, and notices silent ones. The recipe docs/src/fleet.md explains it.
+# Keeps the latest status report of each gateway in PostgreSQL, and notices silent ones. The recipe docs/src/fleet.md explains it.
 bridge: { id: fleet }
 data_dir: ./fleet-centre-data
 archive: { keep: 24h }    # for `find --text` and `resend`
@@ -8,7 +8,7 @@ sessions:
   database: { url: "postgres://bridge@localhost:5432/fleet", reconnect: { max: 5s } }
 
 routes:
-  # A retained status may be days old, so it must not count as a new one.
+  # A retained status report may be days old, so it must not count as a new one.
   status:
     from: { session: centre, topics: ["fleet/+/status"], retained_replays: skip }
     steps:
@@ -20,7 +20,7 @@ routes:
         columns: { gateway: "{topic[1]}", seen: "{received}", status: "{payload}" }
         upsert: { key: [gateway], newest: seen }
 
-  # A gateway is silent when it has missed three reports. This route takes the retained statuses too,
+  # A gateway is silent when it has missed three reports. This route takes the retained status reports too,
   # so that it also watches a gateway that fell silent before this bridge first started.
   silence:
     from: { session: centre, topics: ["fleet/+/status"] }

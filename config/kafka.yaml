@@ -23,10 +23,10 @@ routes:
       to-kafka:
         session: cluster
         topic: telemetry
-        # key: "{topic}"                # a record from Kafka keeps its key and its timestamp
+        # key: "{topic}"                # a record from Kafka keeps its record key and its timestamp
         # timestamp: "{received}"
         # partition: "0"
-  commands:                             # the key of a record names the device
+  commands:                             # the record key names the device
     from: { session: cluster, topics: [commands] }
     steps:                              # `max_age` does not count the time in Kafka
       - filter: '$received - ($headers["kafka-timestamp"] | tonumber) / 1000 < 300'

@@ -78,12 +78,14 @@ pub enum RetainedError {
     #[error("the source broker refuses its subscriptions; see `mqtt-bridge status`")]
     Refused,
     /// The connection has ended before the last retained message.
-    #[error("the connection to its source ended before all values had arrived; try again")]
+    #[error(
+        "the connection to its source ended before all retained messages had arrived; try again"
+    )]
     Interrupted,
     /// The retained messages have arrived, but without the mark of a [`RetainedReplay`].
     #[error(
-        "its source has sent {values} values that look like live messages, so steps that drop \
-         repeats have dropped them; use `protocol: 5` and allow the filters that fetch retained messages, or \
+        "its source has sent {values} retained messages that look like live messages, so steps that \
+         drop repeats have dropped them; use `protocol: 5` and allow the filters that fetch retained messages, or \
          restart the bridge, which clears the state of the steps, and try again"
     )]
     Unrecognised {
@@ -92,7 +94,7 @@ pub enum RetainedError {
     },
     /// The broker or the bridge had no room for all retained messages.
     #[error(
-        "only {values} values arrived, and the bridge or the broker had no room for the others; \
+        "only {values} retained messages arrived, and the bridge or the broker had no room for the others; \
          wait until the bindings have caught up, or raise the broker's queue limit (in Mosquitto: \
          max_queued_messages) above the number of retained messages, and try again"
     )]

@@ -230,7 +230,7 @@ export function messages(hash) {
 						h(
 							'a',
 							{ href: `#/messages${query({ ...wanted, search: '', key: text })}` },
-							`Search for the key ${visible(text)}`,
+							`Search for the trail key ${visible(text)}`,
 						),
 					),
 			),
@@ -275,7 +275,7 @@ export function messages(hash) {
 				{ scope: 'row', class: 'topic' },
 				visible(message.topic),
 				other && h('span', { class: 'sub' }, `→ ${visible(other)}`),
-				message.key != null && h('span', { class: 'sub' }, 'key ', h('code', {}, visible(message.key))),
+				message.key != null && h('span', { class: 'sub' }, 'trail key ', h('code', {}, visible(message.key))),
 			),
 			cell(
 				'Where it is',
@@ -483,7 +483,7 @@ function form(wanted) {
 			'div',
 			{ class: 'needs-reader' },
 			field(
-				'Key',
+				'Trail key',
 				h('input', {
 					name: 'key',
 					value: wanted.key ?? '',

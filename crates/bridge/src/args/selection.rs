@@ -38,8 +38,8 @@ pub(crate) struct SelectionArgs {
     /// Only the message with this id, and the messages that were made from it
     #[arg(long, value_name = "ID", help_heading = HEADING)]
     id: Option<MessageId>,
-    /// Only messages with this key, such as ORDER-4711. `trail_key` of a route says where its
-    /// messages have their key
+    /// Only messages with this trail key, such as ORDER-4711. `trail_key` of a route says where its
+    /// messages have it
     #[arg(long, value_name = "KEY", value_parser = NonEmptyStringValueParser::new(), help_heading = HEADING)]
     key: Option<String>,
     /// Only messages whose payload is exactly the content of this file; `-` is standard input. Only

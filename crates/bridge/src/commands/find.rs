@@ -80,7 +80,7 @@ async fn find(
         "received",
         "binding",
         "entry",
-        "key",
+        "trail key",
         "topic",
         "destination topic",
         "where it is",

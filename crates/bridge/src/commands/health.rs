@@ -20,8 +20,8 @@ use crate::output;
 /// The arguments of `mqtt-bridge health`.
 #[derive(Debug, Args)]
 pub(crate) struct HealthArgs {
-    /// The address of the monitor listener, such as `http://127.0.0.1:9090`. The default is the
-    /// address of `monitor` in the configuration file, or else the socket in its data folder
+    /// The URL of the monitor listener, such as `http://127.0.0.1:9090`. The default is the
+    /// network address of `monitor` in the configuration file, or else the socket in its data folder
     #[arg(long, value_name = "URL")]
     url: Option<String>,
     #[command(flatten)]

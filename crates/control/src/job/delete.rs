@@ -322,7 +322,7 @@ impl DeleteWorker {
     fn require_keys(&self) {
         let filter = &self.selection.filter;
         let has_unknown_keys = filter.which.key.is_some() && self.shared.has_unknown_route(filter);
-        let why = "a route that is not in the file has messages, whose keys may not be known; select them with --text";
+        let why = "a route that is not in the file has messages, whose trail keys may not be known; select them with --text";
         self.fail("unknown_keys", has_unknown_keys.into(), why);
     }
 
@@ -540,7 +540,7 @@ impl DeleteWorker {
         }
         if !trail.is_off() {
             self.note(remains(
-                "the trail, which is never rewritten: topics, keys, digests, and this selection",
+                "the trail, which is never rewritten: topics, trail keys, digests, and this selection",
             ));
         }
         self.note(remains(

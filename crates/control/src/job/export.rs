@@ -189,7 +189,7 @@ impl ExportWorker {
             }
             if page.has_unknown_keys {
                 self.add_gap(
-                    "a route that is not in the file has messages, whose keys may not be known",
+                    "a route that is not in the file has messages, whose trail keys may not be known",
                 );
             }
             page.messages

@@ -256,9 +256,9 @@ impl Aggregate {
 enum AddError {
     #[error("the reading is too late")]
     Late,
-    #[error("the window has too many different fields; name those that you need in `value`")]
+    #[error("the time window has too many different fields; name those that you need in `value`")]
     TooManyFields,
-    #[error("the time of the reading is in no window")]
+    #[error("the time of the reading is in no time window")]
     NoWindow,
     #[error("the state of this key cannot be read: {0}")]
     Damaged(#[from] DecodeError),

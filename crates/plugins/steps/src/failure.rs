@@ -38,7 +38,7 @@ pub(crate) enum Failure {
     #[error("{0}")]
     Expression(String),
     #[error(
-        "the expression gave no output; a field may be missing or have another type, or `select` is used where a `filter` with a condition is needed"
+        "the expression gave no output; a field may be missing or have another type, or `select` is used where a `filter` is needed"
     )]
     NoOutput,
     #[error("the expression gave more than one output; collect them with `[…]`, or use `split`")]

@@ -290,10 +290,10 @@ impl TableBuilder {
 
     fn add(&mut self, key: &str, json: &str) -> Result<(), InvalidStep> {
         if key.is_empty() {
-            let message = format_args!("row {} has no key", self.rows.len() + 1);
+            let message = format_args!("row {} has no lookup value", self.rows.len() + 1);
             return Err(invalid(
                 message,
-                "give each row a text or a number as its key",
+                "give each row a text or a number as its lookup value",
             ));
         }
         let key_start = self.data.len();
@@ -328,7 +328,7 @@ impl TableBuilder {
                     .count()
             });
             let message = format_args!(
-                "the rows {first} and {second} have the same key (the header line is not counted)"
+                "the rows {first} and {second} have the same lookup value (the header line is not counted)"
             );
             return Err(invalid(message, "remove one of them"));
         }

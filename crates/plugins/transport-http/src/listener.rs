@@ -221,6 +221,6 @@ impl Receiver for HttpListener {
 
 fn cannot_listen(error: &std::io::Error) -> LinkFault {
     LinkFault::Unavailable(format!(
-        "cannot listen: {error}; the URL of an HTTP source is a free address of this machine"
+        "cannot listen: {error}; the URL of an HTTP source is a free network address of this machine"
     ))
 }

@@ -284,7 +284,7 @@ pub(crate) fn check(section: &Cursor<'_>, settings: &HttpSettings, roles: Roles)
 
 fn warn_of_source_without_login(section: &Cursor<'_>, settings: &HttpSettings) {
     if settings.options.signature.is_none() {
-        let message = "everybody who can reach this address can send messages";
+        let message = "everybody who can reach this network address can send messages";
         section.key("url").warn(message, "add `token_file`");
     } else if settings.tls.is_none() && !settings.allow_plaintext_credentials {
         section.key("url").warn(

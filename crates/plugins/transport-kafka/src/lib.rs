@@ -150,7 +150,7 @@ impl Transport for Kafka {
             let problem = format!("this gives topics such as `{example}`, but {NAME_RULE}");
             section.key("topic").error(
                 problem,
-                "write a fixed name, `plant.{topic[1]}` or `{topic|replace('/', '.')}`; the key contains the whole topic");
+                "write a fixed name, `plant.{topic[1]}` or `{topic|replace('/', '.')}`; the record key contains the whole topic");
         }
         let constant = |name| envelope.parameter(name).and_then(Template::constant);
         if constant("timestamp")

@@ -318,7 +318,7 @@ impl Transport for ObjectTransport {
 
     fn advice(&self, _: Roles) -> Option<&'static str> {
         (self.0.schemes == std::slice::from_ref(&S3_SCHEME)).then_some(
-            "only `--publish` shows whether the key may write; it leaves an empty object `_bridge-check`",
+            "only `--publish` shows whether the access key may write; it leaves an empty object `_bridge-check`",
         )
     }
 

@@ -135,7 +135,7 @@ fn with_backlog_rates(mut probe: ProbeReport, config: &Config, session: &Name) -
     let line = (probe.round_trip).map(|it| format!("with a round trip of {} ms, ", it.as_millis()));
     for ((rate, cause), bindings) in limits {
         probe.advice.push(format!(
-            "{}a backlog of {} drains at up to {rate} messages per second: {cause}",
+            "{}a backlog of {} is sent at up to {rate} messages per second: {cause}",
             line.as_deref().unwrap_or_default(),
             bindings.join(", ")
         ));

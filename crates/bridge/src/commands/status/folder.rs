@@ -23,7 +23,7 @@ pub(super) fn print(snapshot: &JournalSnapshot, json: bool) -> anyhow::Result<Ex
     }
     let columns = [
         Column::Left("binding"),
-        Column::Right("queue"),
+        Column::Right("queued"),
         Column::Right("bytes"),
         Column::Right("oldest"),
         Column::Right("deferred"),

@@ -185,7 +185,7 @@ async fn a_message_is_found_by_its_key_and_a_gap_is_shown_beside_the_results(
         .await
         .type_in(&format!("ORDER-4711{ENTER}"))
         .await;
-    page.click("a", "Search for the key ORDER-4711").await;
+    page.click("a", "Search for the trail key ORDER-4711").await;
     browser.sees("→ erp/in").await;
     assert_eq!(page.count("tbody tr").await, 1);
 
@@ -194,7 +194,7 @@ async fn a_message_is_found_by_its_key_and_a_gap_is_shown_beside_the_results(
     browser.sees("a file of the trail is missing").await;
     let text = browser.text().await;
     assert!(
-        text.contains("key ORDER-4711") && !text.contains("undefined"),
+        text.contains("trail key ORDER-4711") && !text.contains("undefined"),
         "{text}"
     );
     assert_eq!(page.violations().await, Vec::<String>::new());

@@ -44,7 +44,7 @@ async fn a_table_names_the_customer_and_is_reloaded_like_the_configuration() {
     replace(&format!("{rows}17,Twice,0\n"));
     let status = until_status(place, "reload_rejected").await;
     assert!(
-        status.contains("the rows 1 and 3 have the same key"),
+        status.contains("the rows 1 and 3 have the same lookup value"),
         "{status}"
     );
     publish_as_in(PAGE, &[&plant]).await;

@@ -264,8 +264,9 @@ impl OriginalReader {
             missing => batch.failed.push((NOT_ARCHIVED, missing)),
         }
         if let Some((count, error)) = self.filter.content.take_failures() {
+            let noun = if count == 1 { "message" } else { "messages" };
             batch.add_incomplete(format!(
-                "the expression has failed on {count} messages, first with “{error}”"
+                "the expression has failed on {count} {noun}, first with “{error}”"
             ));
         }
         batches

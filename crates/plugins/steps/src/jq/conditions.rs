@@ -24,7 +24,7 @@ pub(super) fn check(term: &mut ParsedTerm<'_>, is_condition: bool) -> Result<(),
     };
     if has_assignment {
         return Err(InvalidStep::new(
-            "this needs a condition, but it has an assignment",
+            "this needs true or false, but it has an assignment",
             "write `==` to compare; `=` changes a field",
         ));
     }

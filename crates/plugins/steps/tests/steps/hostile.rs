@@ -352,7 +352,7 @@ fn i25_mixed_expressions_end_in_time_and_write_only_json() {
         let mut chain = match bridge_steps::Transform::new(crate::chain::jq(&format!("[{source}]")))
         {
             // The mix may put an assignment in the place of a condition.
-            Err(refusal) if refusal.message.contains("needs a condition") => continue,
+            Err(refusal) if refusal.message.contains("needs true or false") => continue,
             step => crate::chain::TestChain::of(step.unwrap()),
         };
         for payload in payloads {

@@ -101,7 +101,11 @@ fn a_bad_file_is_refused_with_its_place_and_without_its_values() {
         ("t.csv", &[b','; 1_000], "more than 1000 columns"),
         ("t.csv", b"id,a\n1,secret\n2\n", "line 3 does not have"),
         ("t.csv", b"id\nsecret\nb\nsecret\n", "the rows 1 and 3"),
-        ("t.csv", b"id,a\n1,2\n,secret\n", "row 2 has no key"),
+        (
+            "t.csv",
+            b"id,a\n1,2\n,secret\n",
+            "row 2 has no lookup value",
+        ),
         ("t.csv", b"id;secret\n1;2\n", "need a `delimiter`"),
         ("t.csv", b"id,a,a\n", "two columns"),
         ("t.csv", b"id\n\xc4\n", "line 2 is not UTF-8"),
@@ -110,7 +114,7 @@ fn a_bad_file_is_refused_with_its_place_and_without_its_values() {
         (
             "t.json",
             br#"[{"id": 1}, {"id": ["secret"]}]"#,
-            "row 2 has no key",
+            "row 2 has no lookup value",
         ),
     ];
     for (name, content, words) in cases {
