@@ -142,7 +142,7 @@ async fn upgrade(database: Option<&Postgres>) {
     publish(plant.port(), readings(AFTER).chain(orders(10..30))).await;
     let [arrived, repeats] = arrivals(&mut receiver, expected(30)).await;
     assert_results(&arrived);
-    assert_eq!(order_numbers(&arrived), Vec::from_iter(0..30));
+    assert_eq!(order_numbers(&arrived), (0..30).collect::<Vec<_>>());
     // The previous release has kept no record of its exchanges, so only these may come twice.
     let doubled = order_numbers(&repeats);
     assert!(doubled.iter().all(|number| *number < 10), "{doubled:?}");
@@ -185,27 +185,27 @@ async fn a_database_in_use_is_upgraded_without_loss_and_then_refused_by_the_prev
 async fn a_pair_is_upgraded_from_the_previous_release_one_replica_after_the_other() {
     let (plant, cloud, database) =
         tokio::join!(Mosquitto::start(), Mosquitto::start(), Postgres::start());
-    let mut line = Proxy::start(cloud.port()).await;
+    let mut uplink = Proxy::start(cloud.port()).await;
     let mut receiver = subscriber(cloud.port()).await;
-    let (builder, link) = installation([plant.url(), line.url()], Some(&database));
+    let (builder, link) = installation([plant.url(), uplink.url()], Some(&database));
     point(&link, previous_release());
     let mut old = start(builder).await;
-    let (builder, link) = installation([plant.url(), line.url()], Some(&database));
+    let (builder, link) = installation([plant.url(), uplink.url()], Some(&database));
     point(&link, BRIDGE);
     let builder = builder.replace("instance_id: edge", "instance_id: second");
     let _new = builder.start().await;
 
     // The old replica goes on beside the new one, and leaves it a backlog.
-    take_down(&mut line).await;
+    take_down(&mut uplink).await;
     publish(plant.port(), readings(BEFORE).chain(orders(0..10))).await;
     let is_queued = |ledger: &BindingLedger| ledger.queued == 10;
     old.until_at(("orders", "out"), "all wait", is_queued).await;
     old.stop().await;
-    line.accept().await;
+    uplink.accept().await;
 
     publish(plant.port(), readings(AFTER).chain(orders(10..20))).await;
     let [arrived, repeats] = arrivals(&mut receiver, expected(20)).await;
     assert_results(&arrived);
-    assert_eq!(order_numbers(&arrived), Vec::from_iter(0..20));
+    assert_eq!(order_numbers(&arrived), (0..20).collect::<Vec<_>>());
     assert!(repeats.is_empty(), "{repeats:?}");
 }
