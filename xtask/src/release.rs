@@ -19,7 +19,7 @@ const API: &str = "openapi.yaml";
 /// This folder in `spec` has the descriptions of the last release.
 const RELEASED: &str = "released";
 /// The files that name the version, each with the text before the version.
-const WITH_VERSION: [(&str, &str); 8] = [
+const WITH_VERSION: [(&str, &str); 9] = [
     ("Cargo.toml", "\nversion = \""),
     // Behind the path of each shipped crate.
     ("Cargo.toml", "\", version = \""),
@@ -28,6 +28,7 @@ const WITH_VERSION: [(&str, &str); 8] = [
     ("config/helm/mqtt-bridge/Chart.yaml", "\nversion: \""),
     ("config/helm/mqtt-bridge/Chart.yaml", "\nappVersion: \""),
     ("config/helm/mqtt-bridge/values.yaml", "mqtt-bridge:"),
+    ("docs/src/ecs.md", "mqtt-bridge:"),
     ("docs/src/kubernetes.md", "mqtt-bridge:"),
 ];
 const UNRELEASED: &str = "## Unreleased\n";

@@ -151,14 +151,16 @@ async fn upgrade(database: Option<&Postgres>) {
 
     point(&link, previous_release());
     bridge.relaunch();
-    assert_eq!(bridge.wait().await.code(), Some(1), "{}", bridge.output());
-    let refusal = match database {
-        Some(_) => "use the program that made them, or a newer one",
-        None => "newer",
-    };
-    let stderr = bridge.stderr();
-    let last_lines: Vec<_> = stderr.lines().rev().take(3).collect();
-    assert_says(&last_lines.join("\n"), &["version", refusal]);
+    if database.is_some() {
+        // It waits for tables that it can use, and connects no source meanwhile.
+        bridge
+            .until_logged("and this program knows version", 1)
+            .await;
+        bridge.stop().await;
+    } else {
+        assert_eq!(bridge.wait().await.code(), Some(1), "{}", bridge.output());
+        assert_says(&bridge.stderr(), &["but this version supports only"]);
+    }
 
     // The refusal has left the data as it was.
     point(&link, BRIDGE);
