@@ -84,7 +84,13 @@ pub(super) fn sbom(libraries: &BTreeSet<Library>) -> Result<String> {
 pub(super) fn licences(libraries: &BTreeSet<Library>) -> Result<String> {
     let mut command = Command::new(cargo());
     command
-        .args(["metadata", "--locked", "--format-version=1"])
+        // Without the features, cargo leaves out the optional libraries.
+        .args([
+            "metadata",
+            "--locked",
+            "--format-version=1",
+            "--all-features",
+        ])
         .current_dir(root());
     let metadata: Value = serde_json::from_slice(&output(&mut command)?.stdout)?;
     let packages = metadata.get("packages").and_then(Value::as_array);
@@ -99,7 +105,7 @@ pub(super) fn licences(libraries: &BTreeSet<Library>) -> Result<String> {
             text_of(package, "name") == *name && text_of(package, "version") == *version
         });
         let manifest = text_of(
-            package.context("cargo does not know a library")?,
+            package.with_context(|| format!("`cargo metadata` does not know {name} {version}"))?,
             "manifest_path",
         );
         let folder = Path::new(&manifest)
@@ -133,6 +139,18 @@ pub(super) fn licences(libraries: &BTreeSet<Library>) -> Result<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    #[ignore = "long suite: cargo downloads the libraries of all platforms"]
+    fn each_library_of_the_packages_has_its_licence_and_its_hash() {
+        let libraries = libraries(&super::super::host().unwrap(), &super::super::FEATURES).unwrap();
+        assert!(
+            licences(&libraries)
+                .unwrap()
+                .contains("==== opentelemetry-otlp ")
+        );
+        sbom(&libraries).unwrap();
+    }
 
     #[test]
     fn a_library_gets_the_hash_of_its_own_version_and_never_that_of_the_next_one() {
