@@ -128,6 +128,12 @@ async fn screenshots() {
     browser.sees("Curves:").await;
     picture_of(&page, "overview", &[LIGHT], (1280, 1004)).await;
     picture_of(&page, "phone", &[LIGHT, DARK], PHONE).await;
+    browser.look(Scheme::Light, 1280, 480).await;
+    let incident = "document.querySelector('.incidents li')";
+    let scroll =
+        format!("({incident}?.scrollIntoView({{ block: 'center' }}), {incident} !== null)");
+    browser.until(&scroll).await;
+    picture_of(&page, "timeline", &[LIGHT], (1280, 480)).await;
 
     page.go("#/tail?route=telemetry").await;
     browser.sees("Listening").await;
