@@ -115,7 +115,7 @@ struct SetupArgs {
     /// The folder for the journal. It has to be on a real disk [default: target/bench]
     #[arg(long, value_name = "FOLDER")]
     data_dir: Option<PathBuf>,
-    /// Measure this program. Otherwise the program of the packages is built, which takes about an hour on two cores
+    /// Measure this program. Otherwise the program of the packages is built, which takes half an hour on two cores
     #[arg(long, value_name = "FILE")]
     bridge: Option<PathBuf>,
     /// Measure another build beside the present one: a file or a git revision. Can be given more than once

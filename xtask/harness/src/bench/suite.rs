@@ -36,15 +36,16 @@ const REAL_BROKERS: &str = "between Mosquittos";
 
 /// Each load with its name, and the settings of our bridge that run it beside the default ones.
 #[rustfmt::skip]
-const LOADS: [(&str, Load, &[Contender]); 11] = [
+const LOADS: [(&str, Load, &[Contender]); 12] = [
     ("1 route", MINIMAL, &[Untrailed, Archived, Outbox]),
     ("100 routes", Load { routes: 100, messages: 200_000, ..MINIMAL }, &[]),
     ("1,000 routes", Load { routes: 1_000, messages: 100_000, ..MINIMAL }, &[]),
     ("4 destinations", Load { fan_out: 4, messages: 100_000, ..MINIMAL }, &[Outbox]),
     ("4 KiB", Load { payload: 4 << 10, messages: 50_000, ..MINIMAL }, &[Outbox]),
-    ("64 KiB", Load { payload: 64 << 10, messages: 5_000, ..MINIMAL }, &[Outbox]),
+    ("64 KiB", Load { payload: 64 << 10, messages: 10_000, ..MINIMAL }, &[DeclaredWindow, Outbox]),
     ("steps", Load { steps: true, messages: 100_000, ..MINIMAL }, &[]),
-    ("1,000 messages/s", Load { rate: Some(1_000), messages: 4_000, ..MINIMAL }, &[Outbox]),
+    ("1,000 messages/s", Load { rate: Some(1_000), messages: 8_000, ..MINIMAL }, &[Outbox]),
+    ("1,000 messages/s with TLS", Load { rate: Some(1_000), tls: true, messages: 8_000, ..Load::DEFAULT }, &[]),
     (REAL_BROKERS, Load { messages: 50_000, ..Load::DEFAULT }, &[Outbox]),
     ("QoS 2", Load { qos: 2, messages: 30_000, ..Load::DEFAULT }, &[]),
     ("long line", Load { round_trip: Duration::from_millis(100), window: 20, messages: 1_500, ..Load::DEFAULT }, &[Connections]),
