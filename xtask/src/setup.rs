@@ -330,8 +330,12 @@ fn release(folder: &Path, version: &[&str]) -> Result<()> {
         "no commit \"{subject}\": run `git fetch --unshallow`"
     );
     let repository = format!("file://{}", root().display());
-    // Up to 0.2.0, the package has this name.
-    let mut arguments = vec!["bridge", "--git", &repository, "--rev", commit.trim()];
+    let package = if version == ["0.2.0"] {
+        "bridge"
+    } else {
+        "mqtt-bridge"
+    };
+    let mut arguments = vec![package, "--git", &repository, "--rev", commit.trim()];
     arguments.extend(["--debug", "--no-default-features", "--features", "postgres"]);
     crates(folder, &arguments)
 }

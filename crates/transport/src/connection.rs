@@ -377,9 +377,9 @@ impl<R: MessageHandler> MqttConnection<R> {
                 Err(disconnect_reason) => return Poll::Ready(self.ended(disconnect_reason)),
             }
         }
-        // Unlike `wake_by_ref`, this goes on only after tokio has looked at all sockets. Otherwise a fast source
-        // would fill the memory, while the connection to the destination does not learn that it can write.
-        let _ = pin!(yield_now()).poll(cx);
+        // A fast source would otherwise fill the memory, while the connection to the destination does not
+        // learn that it can write.
+        wake_after_io(cx);
         Poll::Pending
     }
 
@@ -596,5 +596,31 @@ impl<R: MessageHandler> Drop for MqttConnection<R> {
         }
         self.line.progress.notify_waiters();
         self.line.activity.notify_waiters();
+    }
+}
+
+/// Wakes the task again, but unlike `wake_by_ref` only after tokio has looked at all sockets.
+fn wake_after_io(cx: &mut Context<'_>) {
+    // The first poll hands the waker to the scheduler, so the future can be dropped.
+    let _ = pin!(yield_now()).poll(cx);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// tokio does not promise this for a future that is dropped.
+    #[tokio::test(start_paused = true)]
+    async fn a_task_that_yields_for_io_is_woken_without_another_event() {
+        let (began, mut has_yielded) = (Instant::now(), false);
+        let yielding = poll_fn(|cx| {
+            if std::mem::replace(&mut has_yielded, true) {
+                return Poll::Ready(());
+            }
+            wake_after_io(cx);
+            Poll::Pending
+        });
+        timeout(Duration::from_secs(1), yielding).await.unwrap();
+        assert_eq!(began.elapsed(), Duration::ZERO);
     }
 }

@@ -20,7 +20,7 @@ use crate::{AckKind, Protocol, ProtocolViolation};
 const MAX_CONTROL_PACKET: usize = 1 << 20;
 /// The largest size of topic and packet id in a PUBLISH.
 const MAX_PUBLISH_HEADER: usize = 2 + MAX_TEXT + 2;
-/// A packet of this size is read into a buffer of its own, so that its payload need not be copied.
+/// An incomplete packet of at least this size gets a buffer of its own, so that its payload need not be copied.
 const MIN_OWN_BUFFER: usize = 32 << 10;
 /// The most bytes that the type and the length of a packet take (MQTT 5 §2.1.1).
 const MAX_FIXED_HEADER: usize = 5;
@@ -80,7 +80,7 @@ impl Decoder {
 
     /// Makes room in `input` for the next read: `room` bytes, or the rest of a large packet.
     ///
-    /// A large packet gets a buffer of its own size, which its message keeps. Each other payload is copied,
+    /// A large packet that is not complete gets a buffer of its own size, which its message keeps. Each other payload is copied,
     /// because a slice would keep the whole buffer in memory for as long as the message waits (I34).
     pub fn reserve(&mut self, input: &mut BytesMut, room: usize) {
         let is_large = |missing: &usize| input.len() + missing >= MIN_OWN_BUFFER;
