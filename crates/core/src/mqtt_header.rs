@@ -20,6 +20,18 @@ pub const NAME: &str = "mqtt-message";
 /// queue or stream, because the routes are chosen by it.
 pub const TOPIC: &str = "mqtt-topic";
 
+/// What a binding does about the header.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum HeaderPolicy {
+    /// Nothing. At an MQTT broker, it is a user property like any other.
+    #[default]
+    Ignore,
+    /// The binding removes a user property with this name, so that a publisher cannot forge the header.
+    Remove,
+    /// The binding adds the header.
+    Add,
+}
+
 #[derive(Serialize, Deserialize)]
 struct MqttHeader<'a> {
     topic: Cow<'a, str>,

@@ -10,7 +10,7 @@ use std::time::Duration;
 use crate::{
     AckPacket, Answers, BindingKey, BoxFuture, EntryKey, InvalidTemplate, Message, Outage,
     PluginSettings, QoS, Quantity, Reason, ReasonCode, ReconnectOutcome, Refusal, Reply, Template,
-    TemplateValue, Topic,
+    TemplateValue, Topic, mqtt_header,
 };
 
 /// A session that publishes messages to a broker, or to another system.
@@ -319,8 +319,8 @@ pub struct Envelope {
     /// Whether the messages of one key all go to the same address. Then no good message can wait behind one
     /// whose address is missing.
     pub has_address_per_key: bool,
-    /// The setting `mqtt_header`: see [`crate::mqtt_header`].
-    pub has_mqtt_header: bool,
+    /// What the setting `mqtt_header` asks for.
+    pub mqtt_header: mqtt_header::HeaderPolicy,
     /// Whether rules at the server decide who gets a message, as at an exchange of AMQP. Then its topic
     /// does not show whether a route reads it again.
     pub is_routed_by_server: bool,

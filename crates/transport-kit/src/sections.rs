@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bridge_config::types::{at_least_one, duration, one_or_list, size};
 use bridge_config::{Cursor, Schema};
+use bridge_core::mqtt_header::HeaderPolicy;
 use bridge_core::{Backoff, BatchLimits, Envelope, Name, OrderBy, PluginSettings, Template, Topic};
 use bridge_net::TcpDialer;
 use bridge_net::settings::{
@@ -238,7 +239,11 @@ impl<T: Transport> TransportProvider for T {
         let order_by = OrderBy::parse(dispatch.order_by.as_deref().unwrap_or("{topic}"));
         envelope.order_by = accept_template(&section.at("order_by"), order_by);
         envelope.has_address_per_key = !matches!(envelope.order_by, Some(OrderBy::Template(_)));
-        envelope.has_mqtt_header = dispatch.mqtt_header;
+        envelope.mqtt_header = if dispatch.mqtt_header {
+            HeaderPolicy::Add
+        } else {
+            HeaderPolicy::Remove
+        };
         let settings = section.parse_part::<T::Binding>()?;
         let fields = section.accept(serde_json::to_value(&settings), "")?;
         envelope.settings = PluginSettings::new(settings);

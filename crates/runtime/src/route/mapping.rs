@@ -3,6 +3,7 @@
 
 use std::num::NonZeroU8;
 
+use bridge_core::mqtt_header::HeaderPolicy;
 use bridge_core::{
     ArrivalTime, ConnectionLimits, Envelope, Expiry, Message, MessageStage, Name, OrderBy,
     Outgoing, QoS, Reason, Refusal, RenderError, StoredMessage, TemplateContext, Timestamp, Topic,
@@ -81,12 +82,20 @@ pub(crate) fn outgoing(
         binding.qos.unwrap_or(stored.message.qos)
     };
     let envelope = &binding.envelope;
+    if envelope.mqtt_header == HeaderPolicy::Remove {
+        set_header(
+            &mut properties.user_properties,
+            envelope,
+            mqtt_header::NAME,
+            "",
+        );
+    }
     for (name, template) in &envelope.headers {
         let value = template.render(&context);
         let value = value.map_err(|error| MappingError::template(name, error))?;
         set_header(&mut properties.user_properties, envelope, name, &value);
     }
-    if envelope.has_mqtt_header {
+    if envelope.mqtt_header == HeaderPolicy::Add {
         let Message { topic, retain, .. } = &stored.message;
         let value = mqtt_header::value(topic, *retain, &properties, now);
         set_header(
@@ -353,6 +362,23 @@ mod tests {
                 .to_vec(),
             expected
         );
+    }
+
+    #[test]
+    fn the_mqtt_header_of_a_publisher_passes_only_to_mqtt_or_if_the_binding_names_it() {
+        let (mut spec, mut message) = (binding(), stored(None));
+        let forged = vec![("MQTT-Message".to_owned(), "{}".to_owned())];
+        message.message.properties.user_properties = forged.into();
+        let headers = |spec: &BindingSpec| {
+            let sent = map(&message, spec, 0).unwrap();
+            sent.properties.user_properties.to_vec().len()
+        };
+        assert_eq!(headers(&spec), 1);
+        spec.envelope.mqtt_header = HeaderPolicy::Remove;
+        assert_eq!(headers(&spec), 0);
+        let relay = Template::parse("{header[mqtt-message]}").unwrap();
+        spec.envelope.headers = vec![(mqtt_header::NAME.to_owned(), relay)];
+        assert_eq!(headers(&spec), 1);
     }
 
     #[test]

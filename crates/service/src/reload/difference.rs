@@ -417,7 +417,7 @@ fn fields(old: &RoutedBinding<'_>, new: &RoutedBinding<'_>) -> Vec<&'static str>
         ("id_header", envelope.id_header != new.envelope.id_header),
         (
             "mqtt_header",
-            envelope.has_mqtt_header != new.envelope.has_mqtt_header,
+            envelope.mqtt_header != new.envelope.mqtt_header,
         ),
         ("order_by", envelope.order_by != new.envelope.order_by),
         ("batch", envelope.batch != new.envelope.batch),

@@ -115,7 +115,7 @@ pub async fn a_message_comes_back_unchanged_only_if_both_ends_ask_for_it<S: Syst
         "from: {{ session: mqtt, topics: ['#'] }}, bindings: {{ out: {{ session: other, mqtt_header: true, {} }} }}",
         S::BINDING.replace("{topic}", "numbers")
     );
-    let sending = ConformanceSetup::start(program, &session, &route).await;
+    let mut sending = ConformanceSetup::start(program, &session, &route).await;
     sending.subscribed().await;
     let (mut receiving, mut subscriber) = way_back(
         program,
@@ -141,4 +141,20 @@ pub async fn a_message_comes_back_unchanged_only_if_both_ends_ask_for_it<S: Syst
     sending.publish([retained]).await;
     let arrived = subscriber.recv(TIMEOUT).await.unwrap();
     assert_eq!((arrived.topic.as_str(), arrived.retain), ("numbers", false));
+
+    // Without the setting, a header of the publisher with that name does not reach the system.
+    sending.bridge.sigterm();
+    assert!(sending.bridge.wait().await.success());
+    let route = route.replace("mqtt_header: true, ", "");
+    let sending = ConformanceSetup::start(program, &session, &route).await;
+    sending.subscribed().await;
+    let forged = RawPublish::new("s", "8")
+        .with(RawProperty::user("mqtt-message", "forged"))
+        .with(RawProperty::user("unit", "kelvin"));
+    sending.publish([forged]).await;
+    let arrived = essence(&subscriber.recv(TIMEOUT).await.unwrap());
+    assert!(
+        arrived.contains("kelvin") && !arrived.contains("forged"),
+        "{arrived}"
+    );
 }
