@@ -43,8 +43,8 @@ fn collect(node: &mut Node, file: &str, secret: bool, found: &mut Vec<Range<usiz
                 let is_masked = (is_bare || has_lost_its_space(entry))
                     && mask_key(entry, secret, follows_secret, found);
                 // YAML takes the beginning of `password: &abc` for the name of an anchor.
-                let line = after_key.lines().next().unwrap_or_default();
-                if is_secret && line.starts_with(": &") {
+                if is_secret && after_key.starts_with(": &") {
+                    let line = after_key.lines().next().unwrap_or_default();
                     found.push(entry.key_span.end + 2..entry.key_span.end + line.len());
                 }
                 follows_secret = is_secret || is_masked;
@@ -105,8 +105,9 @@ fn contains_a_secret(text: &str) -> bool {
             path.is_some_and(|(_, path)| path.len() >= 8)
         });
     // `{a: (.b|@base64)}` is an expression, and no login.
-    let without_formats = text.replace("|@", if text.contains("://") { "@" } else { " " });
-    let mut words = without_formats.split(|it: char| !text.contains("://") && it.is_whitespace());
+    let has_url = text.contains("://");
+    let without_formats = text.replace("|@", if has_url { "@" } else { " " });
+    let mut words = without_formats.split(|it: char| !has_url && it.is_whitespace());
     let has_login =
         words.any(|word| word.contains(':') && word.contains('@')) || lower.contains("password=");
     let has_pair = text
@@ -115,7 +116,7 @@ fn contains_a_secret(text: &str) -> bool {
             let name = word.split_once([':', '=']).map(|(name, _)| name);
             name.is_some_and(|name| !name.contains("${") && names_a_secret(name))
         });
-    has_login || has_pair || text.contains("://") && (text.contains('?') || has_long_path)
+    has_login || has_pair || has_url && (text.contains('?') || has_long_path)
 }
 
 /// Whether an HTTP header contains credentials, according to its name.
@@ -169,6 +170,14 @@ fn names_a_secret(key: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// If the time grew with the square of the length, this would take hours.
+    #[test]
+    fn a_secret_is_found_at_the_end_of_a_text_of_a_megabyte() {
+        let text = "abcdefgh".repeat(1 << 17);
+        assert!(!contains_a_secret(&text));
+        assert!(contains_a_secret(&format!("{text} token:abc")));
+    }
 
     #[test]
     fn a_secret_is_found_anywhere_in_an_expression() {
