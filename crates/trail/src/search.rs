@@ -409,27 +409,23 @@ pub(crate) fn replicas_have_written(
 }
 
 /// When the trail begins: the start of its first segment, or the arrival of an earlier message in
-/// its first block.
+/// its first block. Later blocks do not count: an imported dead letter or an old backlog has times
+/// for which the trail has no other records.
 pub(crate) fn earliest(storage: &dyn TrailStorage, catalog: &TrailCatalog) -> Option<Timestamp> {
     let first = catalog
         .segments
         .iter()
         .find(|it| it.length >= HEADER as u64)?;
     let begun = Timestamp::from_millis(first.number);
-    let arrived = match first.summary {
-        Some(summary) => summary.span.map(|(from, _)| from),
-        None => match BlockReader::open(storage, first)
-            .ok()?
-            .block_at(HEADER as u64)
-        {
-            Ok(Some(block)) => match block.content {
-                BlockContent::Records(records) => Some(records.summary.earliest),
-                BlockContent::Messages(messages) => Some(messages.summary.earliest),
-                _ => None,
-            },
-            _ => None,
-        },
-    };
+    let mut reader = BlockReader::open(storage, first).ok();
+    let block = reader
+        .as_mut()
+        .and_then(|reader| reader.block_at(HEADER as u64).ok()?);
+    let arrived = block.and_then(|block| match block.content {
+        BlockContent::Records(records) => Some(records.summary.earliest),
+        BlockContent::Messages(messages) => Some(messages.summary.earliest),
+        _ => None,
+    });
     Some(arrived.map_or(begun, |arrived| arrived.min(begun)))
 }
 

@@ -127,6 +127,21 @@ fn i30_a_time_before_the_trail_and_its_retention_is_a_gap() {
 }
 
 #[test]
+fn i30_the_record_of_an_older_message_does_not_move_the_beginning_of_the_trail() {
+    let folder = tempfile::tempdir().unwrap();
+    let [imported, first] = [1_000, DAY].map(|n| record(n, "t", MessageOutcome::Delivered));
+    let (begun, now) = (first.received(), first.ended);
+    let options = AuditOptions::default();
+    let mut writer = TrailWriter::open(storage(folder.path()), LIMITS, options, begun).unwrap();
+    writer.write(vec![first], 0, now).unwrap();
+    writer.write(vec![imported], 0, now).unwrap();
+    writer.end(0, now).unwrap();
+    run(folder.path(), DAY + 1_000);
+    let before = TrailGap::until(begun, GapCause::BeforeBeginning);
+    assert_eq!(losses(folder.path(), &since(2_000)), [before]);
+}
+
+#[test]
 fn events_are_durable_in_the_chain_and_read_back_in_order() {
     let folder = tempfile::tempdir().unwrap();
     let clock = Arc::new(ManualClock::new(Timestamp::from_millis(START)));
