@@ -10,7 +10,6 @@ use bridge_control::EntryId;
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{MessageDetail, TryResponse};
 use clap::{Args, Subcommand};
-use serde_json::json;
 
 use crate::args::{RemoteArgs, parse_wait};
 use crate::client::remote;
@@ -93,14 +92,24 @@ pub(super) fn run(command: &QueueCommand) -> anyhow::Result<ExitCode> {
 /// The text of a message: one line for each field, and then the payload.
 fn render(message: &MessageDetail) -> Text {
     let mut text = Text::default();
-    for (name, value) in json!(message).as_object().into_iter().flatten() {
-        if !matches!(name.as_str(), "payload" | "payload_text") {
-            let value = value
-                .as_str()
-                .map_or_else(|| value.to_string(), str::to_owned);
-            text.line(format!("{name:<18} {value}"));
-        }
-    }
+    let found = &message.summary;
+    text.field("message", &found.id);
+    text.optional("original", found.original_id.as_ref());
+    text.optional("redriven from", found.redriven_from.as_ref());
+    text.optional("entry", found.entry.as_ref());
+    text.field("where it is", output::local_times(&found.whereabouts));
+    text.optional("reason", found.reason.as_ref());
+    text.optional("replica", found.replica.as_ref());
+    text.optional("destination topic", found.destination_topic.as_ref());
+    let received = output::local_times(&found.received);
+    text.field("received", format!("{received} from {}", found.session));
+    text.field("topic", &found.topic);
+    text.optional("trail key", found.key.as_ref());
+    text.field("QoS", message.qos);
+    text.field("retain", if message.retain { "yes" } else { "no" });
+    text.properties(&message.properties);
+    text.optional("digest", found.payload_b3sum_start.as_ref());
+    text.field("payload", format::size(found.payload_bytes));
     let payload = message.payload_text.as_ref().unwrap_or(&message.payload);
     text.raw(format!("\n{}\n", output::escape_lines(payload)));
     text

@@ -66,7 +66,7 @@ pub(super) fn run(args: &ResendArgs) -> anyhow::Result<ExitCode> {
             id.binding.binding.to_string(),
         ),
         (None, None) => {
-            let wrong = "which binding gets the messages? Use --binding, such as telemetry/cloud";
+            let wrong = "which binding gets the messages? Use --binding with one that `mqtt-bridge status` lists";
             return Err(UsageError(wrong.to_owned()).into());
         }
     };

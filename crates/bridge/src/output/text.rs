@@ -1,7 +1,8 @@
 //! An answer for people, line by line.
 
 use bridge_core::escape::escape;
-use bridge_dlq_admin::types::ConditionView;
+use bridge_dlq_admin::types::{ConditionView, PropertiesView};
+use data_encoding::BASE64;
 
 use super::table::{Column, Table};
 
@@ -23,6 +24,24 @@ impl Text {
     /// Adds a line with a name and its value. The values of all such lines are aligned.
     pub(crate) fn field(&mut self, name: &str, value: impl std::fmt::Display) {
         self.line(format!("{:<18} {value}", format!("{name}:")));
+    }
+
+    /// Adds a field for each MQTT property of a message.
+    pub(crate) fn properties(&mut self, properties: &PropertiesView) {
+        let expiry = |seconds| format!("{seconds}s after it was received");
+        self.optional("message expiry", properties.message_expiry.map(expiry));
+        let encoding = |format| if format == 1 { "UTF-8" } else { "bytes" };
+        self.optional("payload format", properties.payload_format.map(encoding));
+        self.optional("content type", properties.content_type.as_ref());
+        self.optional("response topic", properties.response_topic.as_ref());
+        if let Some(base64) = &properties.correlation_data {
+            let bytes = BASE64.decode(base64.as_bytes()).unwrap_or_default();
+            let digits: Vec<String> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+            self.field("correlation data", digits.join(" "));
+        }
+        for (name, value) in &properties.user_properties {
+            self.field("user property", format!("{name} = {value}"));
+        }
     }
 
     /// Like [`Self::field`], if there is a value.

@@ -312,7 +312,7 @@ impl Step for Aggregate {
             // A redrive may affect only one binding, but several bindings may share this window.
             StepArrivalKind::Redriven => {
                 return Err(StepError::new(format_args!(
-                    "a redriven reading cannot be added to its window; {RESEND}"
+                    "a redriven or injected reading cannot be added to its window; if it has come from the source: {RESEND}"
                 )));
             }
             StepArrivalKind::Repeated | StepArrivalKind::Unmarked => true,

@@ -283,7 +283,7 @@ impl SessionReport {
             // Writing into a String cannot fail.
             let _ = writeln!(out, "  {name:<10} {text}");
         };
-        line("steps", &steps.join(", "));
+        line("times", &steps.join(", "));
         if let Some(limits) = &self.probe.limits {
             line("limits", &render_limits(limits));
         }

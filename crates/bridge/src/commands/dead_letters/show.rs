@@ -203,20 +203,7 @@ fn add_message(text: &mut Text, letter: &DeadLetterView, properties: &Properties
     text.field("topic", &letter.topic);
     text.field("QoS", letter.qos);
     text.field("retain", if letter.retain { "yes" } else { "no" });
-    let expiry = |seconds| format!("{seconds}s after it was received");
-    text.optional("message expiry", properties.message_expiry.map(expiry));
-    let encoding = |format| if format == 1 { "UTF-8" } else { "bytes" };
-    text.optional("payload format", properties.payload_format.map(encoding));
-    text.optional("content type", properties.content_type.as_ref());
-    text.optional("response topic", properties.response_topic.as_ref());
-    if let Some(base64) = &properties.correlation_data {
-        let bytes = BASE64.decode(base64.as_bytes()).unwrap_or_default();
-        let digits: Vec<String> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-        text.field("correlation data", digits.join(" "));
-    }
-    for (name, value) in &properties.user_properties {
-        text.field("user property", format!("{name} = {value}"));
-    }
+    text.properties(properties);
     text.field("payload", format::size(letter.payload_bytes));
 }
 

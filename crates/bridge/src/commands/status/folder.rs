@@ -5,6 +5,7 @@ use std::process::ExitCode;
 
 use bridge_core::{Clock as _, SystemClock, Timestamp};
 use bridge_queue::{BindingInfo, JournalSnapshot, ViewInfo};
+use bridge_runtime::is_state_queue;
 use serde_json::{Value, json};
 
 use crate::output::{self, Column, FolderStatus, format};
@@ -30,10 +31,19 @@ pub(super) fn print(snapshot: &JournalSnapshot, json: bool) -> anyhow::Result<Ex
         Column::Right("for"),
         Column::Right("dead letters"),
     ];
+    let (states, bindings): (Vec<_>, Vec<_>) =
+        (bindings.iter()).partition(|info| is_state_queue(&info.binding));
     let mut text = folder.header();
     text.table(columns, bindings.iter().map(|info| row(info, now)));
     if bindings.is_empty() {
         text.line("nothing waits at any binding");
+    }
+    for state in states {
+        let (route, size) = (
+            &state.binding.route,
+            format::size(state.queue.quantity.bytes),
+        );
+        text.line(format!("the steps of route {route} have {size} of state"));
     }
     text.raw(folder.damage_warning());
     output::print(text)

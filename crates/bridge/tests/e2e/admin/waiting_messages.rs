@@ -52,6 +52,7 @@ async fn a_waiting_message_is_found_shown_tried_and_given_up(deployment: Deploym
 
     let shown = env.ask(&format!("queue show {one}")).await;
     assert!(shown.out.ends_with("\n\n21.5\n"), "{}", shown.all());
+    assert_says(&shown.out, &["where it is:       queued"]);
     let tried = env.ask(&format!("queue try {one} --wait 1s")).await;
     assert!(
         tried
