@@ -19,17 +19,23 @@ const API: &str = "openapi.yaml";
 /// This folder in `spec` has the descriptions of the last release.
 const RELEASED: &str = "released";
 /// The files that name the version, each with the text before the version.
-const WITH_VERSION: [(&str, &str); 9] = [
+const WITH_VERSION: [(&str, &str); 15] = [
     ("Cargo.toml", "\nversion = \""),
     // Behind the path of each shipped crate.
     ("Cargo.toml", "\", version = \""),
     ("Dockerfile", "mqtt-bridge:"),
     ("docker-compose.yml", "mqtt-bridge:"),
+    ("config/ecs/task-definition.json", "mqtt-bridge:"),
     ("config/helm/mqtt-bridge/Chart.yaml", "\nversion: \""),
     ("config/helm/mqtt-bridge/Chart.yaml", "\nappVersion: \""),
     ("config/helm/mqtt-bridge/values.yaml", "mqtt-bridge:"),
+    ("docs/src/conditions.md", "bridge plant-7 "),
     ("docs/src/ecs.md", "mqtt-bridge:"),
+    ("docs/src/events.md", "\"version\": \""),
+    ("docs/src/introduction.md", "The book describes version "),
     ("docs/src/kubernetes.md", "mqtt-bridge:"),
+    ("docs/src/scale-out.md", "bridge plant-7 "),
+    ("docs/src/sizing.md", "bridge plant-7 "),
 ];
 const UNRELEASED: &str = "## Unreleased\n";
 
