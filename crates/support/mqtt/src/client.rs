@@ -377,6 +377,16 @@ impl<C> Client<C> {
         }
     }
 
+    /// Call this before each message, if the broker supports QoS 2.
+    ///
+    /// In a session that carries QoS 2, a message of QoS 1 must not get the packet id of an unknown exchange.
+    /// Mosquitto would drop the message of that exchange, which then comes again behind later ones.
+    pub fn prepare(&mut self, message: &Message, now: Duration) {
+        if message.retain || (message.qos == QoS::AtLeastOnce && self.sent_exchanges().is_some()) {
+            self.prepare_retained(now);
+        }
+    }
+
     /// Call this before a retained message of any QoS, if the broker supports QoS 2: an earlier
     /// process may have left an older value unreleased.
     ///

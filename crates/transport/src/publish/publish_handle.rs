@@ -333,8 +333,8 @@ impl PublishHandle {
                 let message = &next.message;
                 let offer = next.offer.inspect(|it| shared.two_way().sending(*it));
                 let retained = offer.map(|it| (Arc::clone(&shared.two_way), Box::new(it)));
-                if message.retain && self.limits.maximum_qos == QoS::ExactlyOnce {
-                    client.prepare_retained(now);
+                if self.limits.maximum_qos == QoS::ExactlyOnce {
+                    client.prepare(message, now);
                 }
                 let claim = ResponseSlot::Message(next.reply, place, retained);
                 let result = match next.entry {

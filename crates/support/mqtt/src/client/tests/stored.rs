@@ -17,6 +17,13 @@ struct StoredHarness {
 
 impl StoredHarness {
     fn new() -> Self {
+        let mut it = Self::before();
+        (it.talk).connect(&Connect::new("c"), &codec::RawConnAck::default());
+        it
+    }
+
+    /// A client that has not connected yet.
+    fn before() -> Self {
         let all = Arc::<Exchanges>::default();
         all.finish_loading(|_| true);
         let session = SessionExchanges::new(all.clone(), &Name::parse("s").unwrap());
@@ -26,7 +33,6 @@ impl StoredHarness {
         };
         let mut talk = ClientHarness::before(Protocol::V5);
         (talk.client).use_exchanges(Some(session.clone()), Some(session));
-        talk.connect(&Connect::new("c"), &codec::RawConnAck::default());
         Self { talk, all }
     }
 
@@ -76,6 +82,27 @@ impl StoredHarness {
 
 fn entry(number: u32) -> EntryKey {
     QueueDigest::of_name("r/b").entry(Seq::new(number.into()))
+}
+
+#[test]
+fn i08_unknown_exchanges_end_before_a_message_of_qos_1_can_take_their_packet_id() {
+    let again = Connect {
+        clean_start: false,
+        ..Connect::new("c")
+    };
+    let mut it = StoredHarness::before();
+    it.talk.client.connect(&again, false, it.talk.now);
+    it.talk.said();
+    let resumed = codec::RawConnAck::with_session(true);
+    it.talk.hears(&codec::RawPacket::ConnAck(resumed));
+    for (qos, released) in [
+        (QoS::AtMostOnce, 0),
+        (QoS::AtLeastOnce, 1_024),
+        (QoS::AtLeastOnce, 0),
+    ] {
+        it.talk.client.prepare(&message(qos, 1), it.talk.now);
+        assert_eq!(it.talk.said().len(), released, "{qos:?}");
+    }
 }
 
 #[test]
