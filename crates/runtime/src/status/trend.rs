@@ -44,7 +44,8 @@ pub(crate) struct StallWatch(Option<(u64, Duration)>);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct QueueGrowth {
     pub(crate) rate: ArrivalRate,
-    /// Whether it has also grown in the last seconds.
+    /// Whether it is longer than at any time of the last minute, apart from its last seconds. On a slow line,
+    /// the few messages that wait for their answers vary in number, and that is no growth.
     pub(crate) is_recent: bool,
 }
 
@@ -114,9 +115,11 @@ impl BindingTrend {
             bytes: last.bytes.saturating_sub(first.bytes),
         };
         let time = now.saturating_sub(*began);
+        let earlier = self.lengths.iter().rev().skip(GROWTH_SAMPLES);
+        let longest = earlier.map(|(_, length)| length.entries).max()?;
         (by.entries > 0 && last.entries >= recent.entries).then_some(QueueGrowth {
             rate: ArrivalRate::new(by, time),
-            is_recent: last.entries > recent.entries,
+            is_recent: last.entries > longest,
         })
     }
 }
@@ -152,6 +155,12 @@ mod tests {
         let (entries, bytes) = (10, 1_000);
         let rate = ArrivalRate::new(Quantity { entries, bytes }, Duration::from_secs(1));
         assert_eq!(growth.rate, rate);
+    }
+
+    #[test]
+    fn a_queue_whose_length_only_varies_has_not_grown_recently() {
+        let is_recent = |last| growth([0, 3, 4, 3, 3, 3, 3, last]).unwrap().is_recent;
+        assert!(!is_recent(4) && is_recent(5));
     }
 
     #[test]
