@@ -59,6 +59,20 @@ impl TrailGap {
         }
     }
 
+    /// The gap in words, for a reader of the counts of each minute. They are written at the end of their minute.
+    pub fn in_history(&self) -> String {
+        let from = self.from;
+        match &self.cause {
+            GapCause::Killed => format!(
+                "the bridge was killed after {from}: the counts of the minute of the kill are too low, because they were not written yet"
+            ),
+            GapCause::SilentReplica(replica) => format!(
+                "replica {replica} was killed or cannot write to the database after {from}: its counts since the last full minute may be missing"
+            ),
+            _ => self.to_string(),
+        }
+    }
+
     /// Everything up to `to` is missing.
     pub(crate) fn until(to: Timestamp, cause: GapCause) -> Self {
         Self {

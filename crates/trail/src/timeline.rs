@@ -133,7 +133,7 @@ impl Incident {
             GapCause::Killed => (
                 "bridge_killed",
                 "critical",
-                "the bridge was killed or lost its power",
+                "the bridge was killed or lost its power at some moment of this time",
                 None,
             ),
             GapCause::SilentReplica(replica) => (

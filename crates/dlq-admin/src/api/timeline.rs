@@ -7,7 +7,7 @@ use std::time::Duration;
 use axum::extract::State;
 use bridge_core::{BindingKey, Timestamp};
 use bridge_runtime::{ConditionType, Severity, TrailQuery};
-use bridge_trail::{FoundIncidents, GapCause, Incident, MessageCounts, Trail};
+use bridge_trail::{FoundIncidents, GapCause, Incident, MessageCounts, Trail, TrailGap};
 use tokio::time::timeout;
 
 use super::messages::hints;
@@ -23,6 +23,15 @@ const DEFAULT_INCIDENTS: u64 = 100;
 /// How many incidents a search for messages names, and how long it waits for them.
 const INCIDENTS_OF_A_SEARCH: usize = 10;
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(5);
+/// From how many of the latest incidents a search chooses them.
+const CANDIDATES: usize = 1_000;
+/// The incidents in which messages were lost.
+const LOSSES: [ConditionType; 4] = [
+    ConditionType::SourceLoss,
+    ConditionType::MessagesDropped,
+    ConditionType::MessagesUnrouted,
+    ConditionType::StoreDamaged,
+];
 /// The default period of the history.
 const DEFAULT_HISTORY: Duration = Duration::from_hours(6);
 /// A longer period gets points for several minutes each.
@@ -118,17 +127,18 @@ pub(crate) async fn history(
             }
             PointView::of(start_of(minute), sum)
         };
+        let gaps = trail.gaps(Some(since), Some(until))?.gaps;
         Ok(HistoryView {
             step_seconds: step * 60,
             points: points.map(point).collect(),
-            gaps: hints::periods(&trail.gaps(Some(since), Some(until))?.gaps, |_| true),
+            gaps: hints::describe_periods(&gaps, |_| true, TrailGap::in_history),
         })
     };
     app.auditor.flush().await;
     Ok(Json(app.read_trail(read).await?))
 }
 
-/// The latest incidents that may explain what a search for messages has found, or has not found. They lie in the
+/// The incidents that may explain what a search for messages has found, or has not found. They lie in the
 /// period of the search. If that has no beginning, it begins with the `earliest` message that was found.
 pub(super) async fn of_search(
     app: &AppState,
@@ -148,11 +158,20 @@ pub(super) async fn of_search(
                 && !it.kind.ends_with("_killed")
                 && (it.bindings.is_empty() || it.bindings.iter().any(is_own))
         };
-        trail.incidents(&which.clock, &is_wanted, INCIDENTS_OF_A_SEARCH)
+        trail.incidents(&which.clock, &is_wanted, CANDIDATES)
     });
     let late = |_| Problem::new(ProblemKind::StoreUnavailable, "the trail is slow");
     let found = timeout(SEARCH_TIMEOUT, read).await.map_err(late)??;
-    Ok(found.incidents.into_iter().map(Into::into).collect())
+    let chosen = losses_first(found.incidents).into_iter();
+    Ok(chosen.map(Into::into).collect())
+}
+
+/// The incidents that a search names. `incidents` begins with the latest one. A loss comes before all others,
+/// because a bad line makes so many incidents that they would hide it.
+fn losses_first(mut incidents: Vec<Incident>) -> Vec<Incident> {
+    incidents.sort_by_key(|it| LOSSES.iter().all(|loss| loss.as_str() != it.kind));
+    incidents.truncate(INCIDENTS_OF_A_SEARCH);
+    incidents
 }
 
 fn period(
@@ -236,5 +255,33 @@ impl From<Incident> for IncidentView {
             bindings: incident.bindings,
             replica: incident.replica,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_search_names_an_old_loss_before_many_later_outages() {
+        let incident = |number| Incident {
+            kind: if number == 3 {
+                "source_loss"
+            } else {
+                "destination_down"
+            }
+            .to_owned(),
+            severity: "warning".to_owned(),
+            since: Timestamp::from_millis(number),
+            until: None,
+            summary: String::new(),
+            cause: None,
+            sessions: Vec::new(),
+            bindings: Vec::new(),
+            replica: None,
+        };
+        let named = losses_first((0..30).rev().map(incident).collect());
+        let numbers: Vec<_> = named.iter().map(|it| it.since.as_millis()).collect();
+        assert_eq!(numbers, [3, 29, 28, 27, 26, 25, 24, 23, 22, 21]);
     }
 }

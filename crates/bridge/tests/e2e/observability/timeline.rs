@@ -47,6 +47,11 @@ async fn i32_a_loss_at_the_source_is_still_known_after_a_kill() {
         kill["until"].as_str().unwrap()
     );
     assert!(!env.ask(&later).await.out.contains("no longer had"));
+    let history = env.admin().get("/history").await;
+    assert_says(
+        &history["gaps"].to_string(),
+        &["counts of the minute of the kill are too low"],
+    );
 }
 
 async fn i32_an_outage_is_one_incident_from_its_beginning_to_its_end(deployment: Deployment) {

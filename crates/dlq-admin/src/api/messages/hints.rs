@@ -162,7 +162,8 @@ pub(crate) fn periods(gaps: &[TrailGap], is_wanted: impl Fn(&GapCause) -> bool) 
     describe_periods(gaps, is_wanted, TrailGap::to_string)
 }
 
-fn describe_periods(
+/// Like [`periods`], in the words of `describe`.
+pub(crate) fn describe_periods(
     gaps: &[TrailGap],
     is_wanted: impl Fn(&GapCause) -> bool,
     describe: fn(&TrailGap) -> String,
