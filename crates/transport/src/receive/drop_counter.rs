@@ -135,7 +135,11 @@ impl DropCounter {
         let reason = match timeout(INTERVAL, value).await {
             Ok(Ok(Some(value))) => return Some(value),
             Ok(_) => "the value is not a whole number",
-            Err(_) => "the broker has sent no retained message",
+            // Mosquitto's changelog has this correction for 2.0.16. Debian 12 has 2.0.11.
+            Err(_) => {
+                "the broker has sent no retained message; Mosquitto before 2.0.16 has none a minute after \
+                 its last drop, so drops while the bridge is away are noticed only at the next one"
+            }
         };
         self.log_unreadable(reason);
         None
@@ -184,8 +188,8 @@ impl DropCounter {
                 event = "drop_counter_unreadable",
                 session = %self.config.name,
                 reason,
-                "cannot read the topic in drop_counter; retrying; check the topic, and allow the \
-                 bridge to read it: an access rule for `#` does not cover `$SYS`"
+                "cannot read the topic in drop_counter; retrying; if the reason does not explain it, check \
+                 the topic, and allow the bridge to read it: an access rule for `#` does not cover `$SYS`"
             );
         }
     }
