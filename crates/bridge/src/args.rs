@@ -21,7 +21,8 @@ use crate::registry::registry;
 pub(crate) const HEADING: &str = "Which bridge";
 
 const LOCAL_CONFIG: &str = "bridge.yaml";
-const SYSTEM_CONFIG: &str = "/etc/mqtt-bridge/bridge.yaml";
+/// The file that the service of the package reads.
+pub(crate) const SYSTEM_CONFIG: &str = "/etc/mqtt-bridge/bridge.yaml";
 /// Where installations and containers from 0.2.0 and earlier have their file.
 const OLD_SYSTEM_CONFIG: &str = "/etc/bridge/bridge.yaml";
 

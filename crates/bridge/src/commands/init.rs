@@ -1,6 +1,7 @@
 //! `mqtt-bridge init`: writes a first configuration from two URLs, or from a recipe.
 
 use std::fmt::Write as _;
+use std::path::Path;
 use std::process::ExitCode;
 
 use bridge_config::{ConfigErrors, Host as _, SystemHost};
@@ -8,6 +9,7 @@ use bridge_import::{FirstSettings, first_configuration};
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 
+use crate::args::SYSTEM_CONFIG;
 use crate::args::error::InvalidArgument;
 use crate::commands::new_config::NewConfigArgs;
 use crate::output;
@@ -110,7 +112,11 @@ pub(super) fn run(args: &InitArgs) -> anyhow::Result<ExitCode> {
     if args.output.file().is_some() {
         writeln!(report, "Wrote {file}. Next:")?;
         writeln!(report, "  mqtt-bridge check --connect {file}")?;
-        writeln!(report, "  mqtt-bridge run {file}")?;
+        if args.output.file() == Some(Path::new(SYSTEM_CONFIG)) {
+            writeln!(report, "  systemctl enable --now mqtt-bridge")?;
+        } else {
+            writeln!(report, "  mqtt-bridge run {file}")?;
+        }
     }
     args.output.report(&report)?;
     Ok(ExitCode::SUCCESS)

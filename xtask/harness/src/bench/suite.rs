@@ -129,7 +129,7 @@ fn conditions(results: &Results<'_>) -> String {
 /// Sorts each comparison with Mosquitto into "behind" or "ahead". Only a ratio of 1.00 is in neither.
 fn summary(results: &Results<'_>) -> String {
     let mut text = "## Where the bridge is behind, and where it is ahead\n\n\
-         Each number is the figure of the bridge with `store_and_forward`, divided by that of Mosquitto's bridge.\n\n\
+         Each number is the figure of the bridge with `store_and_forward`, divided by that of Mosquitto's bridge in the same round. It is the median of the rounds.\n\n\
          | load | behind Mosquitto | ahead of Mosquitto |\n|---|---|---|\n".to_owned();
     for (load, report) in results {
         let (ours, theirs) = (report.of(&Live.into()), report.of(&Mosquitto.into()));
