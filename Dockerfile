@@ -3,7 +3,7 @@
 #   docker build -t mqtt-bridge:0.2.0 .
 #   docker run --read-only -v ./bridge.yaml:/etc/mqtt-bridge/bridge.yaml:ro -v mqtt-bridge:/var/lib/mqtt-bridge mqtt-bridge:0.2.0
 
-FROM rust:1.95-slim-bookworm AS build
+FROM rust:1.100-slim-bookworm AS build
 # For librdkafka.
 RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates g++ libssl-dev make pkg-config
 WORKDIR /src
