@@ -13,13 +13,16 @@ jobs:
     runs-on: ubuntu-24.04
     # The tests expect the brokers and the browser of Debian, and need namespaces.
     container:
-      image: rust:1-bookworm
+      image: rust:1.100-bookworm
       # An overlay cannot keep its changes on the overlay of the container.
       options: --privileged --init --volume /tmp
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
       - run: rustup component add clippy rustfmt
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-nextest,cargo-deny,mdbook,lychee
@@ -29,18 +32,6 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: .ci/run
-
-  # The command reads the version from Cargo.toml, and gets that Rust from conda-forge.
-  oldest-rust:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v4
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          micromamba-binary-path: /usr/local/bin/micromamba
-          init-shell: none
-      - run: cargo xtask oldest-rust
 
   # The tests with servers need Linux. These cover the journal with its syncs, and the demo runs the whole program.
   macos:

@@ -13,7 +13,7 @@ jobs:
     runs-on: ubuntu-24.04
     # The tests expect the brokers and the browser of Debian, and need namespaces.
     container:
-      image: rust:1-bookworm
+      image: rust:1.100-bookworm
       # An overlay cannot keep its changes on the overlay of the container.
       options: --privileged --init --volume /tmp
     timeout-minutes: 240
@@ -25,6 +25,9 @@ jobs:
         with:
           fetch-depth: 0
       - run: rustup component add clippy
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-nextest

@@ -15,7 +15,7 @@ jobs:
     runs-on: ubuntu-24.04
     # Debian has the cross compilers, and trying the package needs namespaces.
     container:
-      image: rust:1-bookworm
+      image: rust:1.100-bookworm
       # An overlay cannot keep its changes on the overlay of the container.
       options: --privileged --init --volume /tmp
     timeout-minutes: 300

@@ -16,7 +16,6 @@ pub mod step;
 mod containers;
 mod lint;
 mod long;
-mod oldest_rust;
 mod release;
 mod screenshots;
 mod simulate;
@@ -39,8 +38,6 @@ enum Task {
     Test(test::TestArgs),
     /// Check the format, the lints, the licences of the dependencies, the page's JavaScript, and the book
     Lint,
-    /// Check that the code compiles with the oldest Rust that Cargo.toml allows
-    OldestRust,
     /// Run the long suite: rates, memory, other brokers, containers, packages and random faults
     Long(long::LongArgs),
     /// Test the Helm chart, the lease and docker-compose.yml in a real Kubernetes and a real Docker
@@ -85,7 +82,6 @@ pub fn run() -> Result<()> {
     match Task::parse() {
         Task::Test(args) => test::run(&args),
         Task::Lint => lint::run(),
-        Task::OldestRust => oldest_rust::run(),
         Task::Long(args) => long::run(&args),
         Task::Containers => containers::run(),
         Task::Release(args) => release::run(&args),

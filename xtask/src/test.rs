@@ -36,8 +36,7 @@ const NOT_QUICK: [&str; 14] = [
     "xtask",
 ];
 /// The quick tests are the unit tests, the rules of delivery and sessions, and each invariant between real Mosquittos.
-pub(crate) const QUICK_PROGRAMS: &str =
-    "--lib --test delivery --test operations --test sessions --test e2e";
+const QUICK_PROGRAMS: &str = "--lib --test delivery --test operations --test sessions --test e2e";
 const QUICK_FILTERSET: &str = r"(all() - binary(=e2e) | test(/::i\d\d_/))";
 const QUICK_REQUIREMENTS: [&str; 4] = [
     "Mosquitto",
@@ -189,7 +188,7 @@ fn finish(mut report: Report, unmet: &[Requirement]) -> Result<()> {
 }
 
 /// The arguments of cargo that select the packages of the quick tests, with the features of `cargo run`.
-pub(crate) fn quick_packages() -> String {
+fn quick_packages() -> String {
     let excluded = NOT_QUICK.map(|package| format!("--exclude {package}"));
     format!(
         "--workspace {} --no-default-features --features mqtt-bridge/default",

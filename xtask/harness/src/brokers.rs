@@ -215,6 +215,6 @@ const fn requirements(broker: InstalledBroker) -> &'static [&'static str] {
         InstalledBroker::Ejabberd => &["ejabberd"],
         InstalledBroker::Activemq => &["ActiveMQ"],
         InstalledBroker::Nats => &["NATS"],
-        InstalledBroker::Aedes => &["npm", "aedes"],
+        InstalledBroker::Aedes => &["Node.js 26", "aedes"],
     }
 }

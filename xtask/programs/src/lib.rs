@@ -27,7 +27,7 @@ pub const COMPOSE_PACKAGES: [&str; 1] = ["docker-compose=5.5"];
 /// The Python packages with the usual clients of IoT Hub, S3, Kafka, NATS and RabbitMQ.
 pub const CLIENT_PACKAGES: [&str; 7] = [
     "azure-iot-device==2.14.0",
-    "boto3==1.45.10",
+    "boto3==1.45.15",
     "confluent-kafka==2.16.2",
     "duckdb==2.0.1",
     "nats-py==2.17.0",
@@ -43,7 +43,7 @@ pub const APACHE_KAFKA_PACKAGES: [&str; 2] = ["presto-server=0.284", "openjdk=11
 pub const NPM_PACKAGES: [&str; 6] = [
     "aedes@1.2.0",
     "sparkplug-client@3.2.4",
-    "oidc-provider@9.16.1",
+    "oidc-provider@9.17.0",
     "openapi-fetch@0.17.0",
     "openapi-typescript@7.13.0",
     "typescript@5.9.3",

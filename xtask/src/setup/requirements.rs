@@ -50,6 +50,16 @@ pub const NEXTEST: Requirement = Requirement {
     only_for: None,
 };
 
+/// The version is that of `engines` in `crates/dlq-admin/package.json`. Debian's is too old.
+const NODE: Requirement = Requirement {
+    name: "Node.js 26",
+    why: "it runs Prettier and tsc for the operator's page, and the servers and clients from npm",
+    origin: Origin::Machine(|| {
+        has("npm") && succeeds("node --eval process.exit(+(parseInt(process.versions.node)<26))")
+    }),
+    only_for: None,
+};
+
 /// For `cargo xtask transports`.
 pub const APACHE_BENCH: Requirement = Requirement {
     name: "ab",
@@ -285,10 +295,8 @@ pub const LONG: &[Requirement] = &[
         only_for: Some("test(apache_kafka)"),
     },
     Requirement {
-        name: "npm",
-        why: "it installs aedes, sparkplug-client, oidc-provider and openapi-typescript",
-        origin: Origin::System("npm", || has("npm")),
         only_for: Some("test(/aedes|sparkplug_client|oidc_provider|client_in_typescript/)"),
+        ..NODE
     },
     Requirement {
         name: "aedes",
@@ -397,12 +405,7 @@ pub const LINTS: &[Requirement] = &[
         origin: Origin::Crate(|| has("lychee")),
         only_for: None,
     },
-    Requirement {
-        name: "Node.js",
-        why: "it runs Prettier and tsc for the operator's page",
-        origin: Origin::System("npm", || has("npm")),
-        only_for: None,
-    },
+    NODE,
     Requirement {
         name: "actionlint",
         why: "it checks the GitHub workflows",

@@ -30,7 +30,7 @@ impl Aedes {
         let package = npm_folder().join("node_modules/aedes");
         let node = find_program("node").filter(|_| package.is_dir());
         let Some(node) = node else {
-            panic!("node or its package is not installed: run `cargo xtask setup npm aedes`");
+            panic!("node or its package is not installed: run `cargo xtask setup aedes`");
         };
         let mqtt = PortLease::take();
         let folder = tempfile::Builder::new()
