@@ -247,7 +247,7 @@ async fn i21_a_result_on_which_a_step_fails_is_the_dead_letter_and_its_redrive_c
     .await;
     assert_says(
         &env.run("dead-letters list --json").await,
-        &["a redriven reading"],
+        &["a redriven or injected reading"],
     );
     env.publish([reading(240, 0)]).await;
     assert_eq!(
