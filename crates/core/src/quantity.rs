@@ -102,7 +102,8 @@ pub fn parse_duration(text: &str) -> Result<Duration, QuantityError> {
 /// # Errors
 /// If the text has no unit, has another form, or does not fit into 64 bits.
 pub fn parse_size(text: &str) -> Result<u64, QuantityError> {
-    if unit_of(text)? == text {
+    // The library also accepts a number such as `1.5` without a unit.
+    if unit_of(text)? == text || !text.ends_with(|c: char| c.is_ascii_alphabetic()) {
         return Err(QuantityError::Malformed);
     }
     match text.parse() {

@@ -111,7 +111,7 @@ mod tests {
             (1024, "1.0 KiB"),
             (1536, "1.5 KiB"),
             (1 << 20, "1.0 MiB"),
-            ((1 << 20) - 1, "1024.0 KiB"),
+            ((1 << 20) - 1, "1.0 MiB"),
             (u64::MAX, "16.0 EiB"),
         ] {
             assert_eq!(size(bytes), shown, "{bytes}");

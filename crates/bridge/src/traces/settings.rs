@@ -126,7 +126,8 @@ fn headers(list: &str) -> Result<HeaderMap, InvalidVariable> {
         ) {
             return Err(InvalidVariable::Header);
         }
-        let mut value = HeaderValue::try_from(value).map_err(|_| InvalidVariable::List)?;
+        let mut value =
+            HeaderValue::from_bytes(value.as_bytes()).map_err(|_| InvalidVariable::List)?;
         value.set_sensitive(true);
         headers.insert(name, value);
     }

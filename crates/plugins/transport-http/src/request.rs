@@ -45,7 +45,7 @@ pub(crate) enum RequestBuildError {
 pub(crate) fn of_session(settings: &HttpSettings) -> Builder {
     let fixed = settings.options.headers.iter();
     fixed.fold(Request::builder(), |request, (name, value)| {
-        request.header(name, value.expose())
+        request.header(name, value.expose().as_bytes())
     })
 }
 
@@ -88,7 +88,8 @@ pub(crate) fn of(
             .ok()
             .filter(|name| is_of_the_message(name) && !is_fixed)
         {
-            request = request.header(name, headers::to_text(&value));
+            // As bytes, because the library accepts only ASCII in a string.
+            request = request.header(name, headers::to_text(&value).as_bytes());
         }
     }
     if request

@@ -203,7 +203,7 @@ pub(crate) fn check(section: &Cursor<'_>, settings: &HttpSettings, roles: Roles)
     for (name, value) in &*options.headers {
         let usable = HeaderName::try_from(name)
             .is_ok_and(|name| !headers::is_of_the_connection(&name))
-            && HeaderValue::try_from(value.expose()).is_ok();
+            && HeaderValue::from_bytes(value.expose().as_bytes()).is_ok();
         rule(
             !usable,
             "headers",

@@ -74,7 +74,7 @@ pub(super) fn request(
     for (name, value) in &websocket.headers {
         let wrong = || EndpointFault::WebSocketHeader { name: name.clone() };
         let name = HeaderName::from_bytes(name.as_bytes()).map_err(|_| wrong())?;
-        let mut value = HeaderValue::from_str(value.expose()).map_err(|_| wrong())?;
+        let mut value = HeaderValue::from_bytes(value.expose().as_bytes()).map_err(|_| wrong())?;
         value.set_sensitive(true);
         if headers.contains_key(&name) && name != header::HOST {
             return Err(wrong());

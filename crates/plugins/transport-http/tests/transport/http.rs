@@ -31,7 +31,7 @@ async fn to_app(session: &str, binding: &str) -> (HttpApp, ConformanceSetup) {
 async fn templates_make_the_request_and_a_publisher_cannot_change_its_login() {
     let binding = "method: PUT, path: 'things/{topic}', query: { unit: '{header[unit]}' }, id_header: Idempotency-Key";
     let (app, site) = to_app(
-        "username: me, password: pw, headers: { X-Api-Key: ours }",
+        "username: me, password: pw, headers: { X-Api-Key: Köln }",
         binding,
     )
     .await;
@@ -57,7 +57,7 @@ async fn templates_make_the_request_and_a_publisher_cannot_change_its_login() {
     );
     assert_eq!(
         ["authorization", "x-api-key", "a%20b"].map(|name| head.header(name).unwrap()),
-        ["Basic bWU6cHc=", "ours", "ä"]
+        ["Basic bWU6cHc=", "Köln", "ä"]
     );
     assert!(head.header("idempotency-key").is_some());
     assert_eq!(head.header("bridge-topic"), Some("a b"));
