@@ -337,6 +337,8 @@ fn release(folder: &Path, version: &[&str]) -> Result<()> {
     };
     let mut arguments = vec![package, "--git", &repository, "--rev", commit.trim()];
     arguments.extend(["--debug", "--no-default-features", "--features", "postgres"]);
+    // A newer compiler has lints that the release could not know.
+    arguments.extend(["--config", "build.rustflags=['--cap-lints=allow']"]);
     crates(folder, &arguments)
 }
 

@@ -313,10 +313,7 @@ mod tests {
     fn every_example_of_the_help_is_a_valid_command_line() {
         let mut seen = 0;
         for command in all_commands(&Cli::command()) {
-            let help = command
-                .get_after_help()
-                .map(ToString::to_string)
-                .unwrap_or_default();
+            let help = command.get_after_help().map_or_default(ToString::to_string);
             for line in help.lines().filter(|line| line.starts_with("  ")) {
                 let words = line.split_whitespace().take_while(|word| *word != "#");
                 let parsed = Cli::try_parse_from(words.map(|word| word.trim_matches('\'')));

@@ -15,7 +15,7 @@ pub(crate) use folder::FolderStatus;
 pub(crate) use progress::Progress;
 pub(crate) use stream::{
     eprint, fail, ignore_closed_pipe, paint_stderr, paint_stdout, print, print_json, print_raw,
-    write_stdout,
+    write_json, write_stdout,
 };
 pub(crate) use table::{Column, Table};
 pub(crate) use text::Text;

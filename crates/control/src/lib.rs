@@ -513,9 +513,7 @@ impl Control {
     /// The trail, which also records what operators do. After a stop, this is one that is off.
     pub fn trail(&self) -> Trail {
         let shared = self.shared.upgrade();
-        shared
-            .map(|shared| shared.runtime.trail.clone())
-            .unwrap_or_default()
+        shared.map_or_default(|shared| shared.runtime.trail.clone())
     }
 
     fn running(&self) -> Result<Arc<ControlShared>, ControlError> {

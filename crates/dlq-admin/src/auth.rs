@@ -521,7 +521,7 @@ fn cookies(headers: &HeaderMap, peer: Peer) -> impl Iterator<Item = &str> {
 fn set_cookie(secret: &str, request: &HeaderMap, peer: Peer, lifetime: Duration) -> HeaderValue {
     let host = request.get(header::HOST).and_then(|it| it.to_str().ok());
     let port = host.and_then(|host| host.rsplit_once(':')?.1.parse::<u16>().ok());
-    let port = port.map(|port| format!("-{port}")).unwrap_or_default();
+    let port = port.map_or_default(|port| format!("-{port}"));
     let name = format!("{}{port}", cookie_prefix(peer));
     let secure = if peer.encrypted { "; Secure" } else { "" };
     let seconds = lifetime.as_secs();

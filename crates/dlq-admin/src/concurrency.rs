@@ -1,6 +1,5 @@
 //! Lets calls that need much memory take turns, so that many calls at once cannot burst the budget (I34).
 
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::body::{Body, HttpBody as _, to_bytes};
@@ -127,7 +126,7 @@ async fn send_in_pieces(
         let _memory = &memory;
         let piece = rest.split_to(rest.len().min(SMALL_BYTES));
         // A copy, because the last piece would keep the whole response in memory.
-        (!piece.is_empty()).then(|| Ok::<_, Infallible>(piece.to_vec()))
+        (!piece.is_empty()).then(|| Ok::<_, !>(piece.to_vec()))
     });
     let body = Body::from_stream(stream::iter(pieces));
     Ok(Response::from_parts(head, body))

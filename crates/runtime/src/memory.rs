@@ -228,7 +228,7 @@ impl PoolShare {
             return true;
         }
         let take = |free: u64| free.checked_sub(missing);
-        let taken = (self.pool.free).fetch_update(Ordering::Relaxed, Ordering::Relaxed, take);
+        let taken = (self.pool.free).try_update(Ordering::Relaxed, Ordering::Relaxed, take);
         if taken.is_ok() {
             self.borrowed += missing;
             self.group.fetch_add(missing, Ordering::Relaxed);

@@ -192,11 +192,7 @@ impl RuntimeHandle {
 
     /// Uses the names in `routes`. A running binding that gains or loses messages reads its queue again.
     pub(crate) fn use_names(&self, routes: &[RouteSpec]) {
-        let record = self
-            .recorder
-            .get()
-            .map(|it| it.record())
-            .unwrap_or_default();
+        let record = self.recorder.get().map_or_default(|it| it.record());
         let names = Arc::new(QueueNames::new(routes, &record));
         let before = self.topology.names.replace(names.clone());
         for binding in self.topology.current().bindings.values() {

@@ -250,7 +250,7 @@ impl StatusReader {
 
     /// The current status.
     pub fn status(&self) -> RuntimeStatus {
-        let service = self.service.get().map(|facts| facts()).unwrap_or_default();
+        let service = self.service.get().map_or_default(|facts| facts());
         let mut memory = self.memory();
         let (topology, now) = (self.topology.current(), self.now());
         let mut status = sessions(&topology, &service.standby);

@@ -365,7 +365,7 @@ pub(crate) fn read(
             .is_none_or(|store| store.name == store::JOURNAL);
         data_dir::check(&root.at("data_dir"), folder, has_journal);
     }
-    let data_dir = fields.data_dir.map(|folder| folder.0).unwrap_or_default();
+    let data_dir = fields.data_dir.map_or_default(|folder| folder.0);
 
     let schemas: Vec<_> = transports
         .iter()

@@ -135,11 +135,7 @@ impl Observer {
             scraping: Mutex::new(()),
         });
         let weak = Arc::downgrade(&observer);
-        let facts = move || {
-            weak.upgrade()
-                .map(|observer| observer.facts())
-                .unwrap_or_default()
-        };
+        let facts = move || weak.upgrade().map_or_default(|observer| observer.facts());
         observer.overview.add_service(facts);
         observer
     }
@@ -220,8 +216,7 @@ impl Observer {
                 &self
                     .storage
                     .replica()
-                    .map(Replica::take_carried_over)
-                    .unwrap_or_default(),
+                    .map_or_default(Replica::take_carried_over),
             );
             let lease = self.lease.as_ref();
             let on_standby =

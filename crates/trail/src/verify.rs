@@ -216,7 +216,7 @@ pub fn verify(storage: &dyn TrailStorage, options: &VerifyOptions) -> io::Result
     };
     let take_problems = |report: &mut VerifyReport| {
         let problems = report.archive.as_mut().map(|it| &mut it.problems);
-        problems.map(std::mem::take).unwrap_or_default()
+        problems.map_or_default(std::mem::take)
     };
     let mut report = check()?;
     let mut problems = take_problems(&mut report);

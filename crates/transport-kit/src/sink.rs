@@ -193,7 +193,7 @@ impl SinkDriver {
                 Some(Err(fault)) => self.interrupt(&fault),
                 Some(Ok((sender, token))) => {
                     let next_attempt = self.serve(&*sender, epoch, token).await;
-                    kept = Some(sender).filter(|_| *self.link.borrow() == LinkState::Overloaded);
+                    kept = (*self.link.borrow() == LinkState::Overloaded).then_some(sender);
                     next_attempt
                 }
             };

@@ -283,7 +283,8 @@ fn read_session(
         section.at("drop_counter").accept(topic, "")
     });
     whole_seconds(&section.at("keep_alive"), fields.keep_alive);
-    match Some(fields.protocol).filter(|_| section.at("protocol").is_valid())? {
+    let is_valid = section.at("protocol").is_valid();
+    match is_valid.then_some(fields.protocol)? {
         Protocol::V5 => section.no_effect(
             "bridge_bit",
             "in MQTT 5 the bridge asks for the retain flag with each subscription",

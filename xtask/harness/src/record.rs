@@ -83,7 +83,7 @@ fn rows(parser: &Parser) -> Vec<String> {
         let mut out = String::new();
         let mut column = 0;
         while column < COLUMNS.get() {
-            let style = screen.cell(row, column).map(class).unwrap_or_default();
+            let style = screen.cell(row, column).map_or_default(class);
             let (from, mut text) = (column, String::new());
             while let Some(cell) = screen.cell(row, column).filter(|cell| class(cell) == style) {
                 text.push_str(if cell.has_contents() {

@@ -72,9 +72,9 @@ impl AdminClient {
         render: impl FnOnce(T) -> R,
     ) -> anyhow::Result<ExitCode> {
         if json {
-            output::print_json(&response.body)?;
+            output::write_json(&response.body)?;
         } else {
-            output::print(render(self.decode(&response.body)?))?;
+            output::write_stdout(render(self.decode(&response.body)?))?;
         }
         Ok(response.exit_code())
     }

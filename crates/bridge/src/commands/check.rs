@@ -62,16 +62,16 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
             let lease = brokers.lease_json();
             answer.extend(lease.map(|lease| ("lease".to_owned(), lease)));
         }
-        output::print_json(&answer)?;
+        output::write_json(&answer)?;
         let fine = brokers.is_none_or(|brokers| brokers.is_ok());
         return Ok(if fine { code } else { ExitCode::FAILURE });
     }
     let paint = output::paint_stdout();
-    output::print(report.render(paint))?;
+    output::write_stdout(report.render(paint))?;
     if config.is_some() && denied {
         let refused = paint.red("refused");
         let file = report.file();
-        output::print(format!(
+        output::write_stdout(format!(
             "{refused}: {file}: --deny-warnings counts a warning as an error\n"
         ))?;
     } else if let Some(config) = config {
@@ -82,7 +82,7 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
             0 => String::new(),
             passed => format!(", tests {passed}"),
         };
-        output::print(format!(
+        output::write_stdout(format!(
             "{ok}: {}: sessions {sessions}, routes {routes}, bindings {bindings}{tests}\n{}{}{}{}",
             report.file(),
             identities::render(&config.identities),
@@ -91,10 +91,10 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
             budgets::render(&config)
         ))?;
         for note in notes(&config) {
-            output::print(format!("note: {note}\n"))?;
+            output::write_stdout(format!("note: {note}\n"))?;
         }
         if let Some(brokers) = args.connect.run(&config)? {
-            output::print(brokers.render(paint))?;
+            output::write_stdout(brokers.render(paint))?;
             if !brokers.is_ok() {
                 return Ok(ExitCode::FAILURE);
             }

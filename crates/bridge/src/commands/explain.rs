@@ -105,9 +105,9 @@ pub(super) fn run(args: &ExplainArgs) -> anyhow::Result<ExitCode> {
         });
     let explanation = Explanation::of(&config, &topic, session, message.as_ref());
     if args.json {
-        output::print_json(&explanation.to_json())?;
+        output::write_json(&explanation.to_json())?;
     } else {
-        output::print(explanation.render(output::paint_stdout()))?;
+        output::write_stdout(explanation.render(output::paint_stdout()))?;
     }
     Ok(exit::status(!explanation.is_empty()))
 }
@@ -174,9 +174,7 @@ impl<'a> Explanation<'a> {
     fn info(&self, name: &Name) -> SessionInfo {
         let roles = session_use(self.config, name).roles;
         let session = self.config.sessions.get(name);
-        session
-            .map(|session| session.info(roles))
-            .unwrap_or_default()
+        session.map_or_default(|session| session.info(roles))
     }
 
     fn broker(&self, session: &Name) -> String {

@@ -98,7 +98,7 @@ async fn find(
             break true;
         }
         if !args.json && !args.payload {
-            output::print(table.render(page.items.iter().map(row)))?;
+            output::write_stdout(table.render(page.items.iter().map(row)))?;
         }
         messages.extend(page.items);
         incidents.extend(page.incidents);
@@ -118,7 +118,7 @@ async fn find(
             .await;
     }
     if args.json {
-        output::print_json(
+        output::write_json(
             &json!({ "messages": messages, "more": more, "gaps": gaps, "hints": hints, "incidents": incidents }),
         )?;
     } else {
@@ -142,7 +142,7 @@ async fn find(
             text.sentence(line);
         }
         add_incidents(&mut text, &incidents);
-        output::print(text)?;
+        output::write_stdout(text)?;
     }
     Ok(exit::status(found))
 }

@@ -68,7 +68,7 @@ pub(crate) fn run(args: &HealthArgs) -> anyhow::Result<ExitCode> {
     if status == 404 {
         bail!("{monitor} is not the monitor of a bridge: it does not know /readyz");
     }
-    output::print(match status {
+    output::write_stdout(match status {
         503 if body.starts_with("not ready") => format!("{body}\n"),
         _ => format!("not ready (HTTP {status}): {body}\n"),
     })?;

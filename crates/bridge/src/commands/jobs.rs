@@ -192,11 +192,11 @@ pub(super) async fn follow_to_end(
     show_progress(&mut progress, &job);
     drop(progress);
     if json {
-        output::print_json(&job)?;
+        output::write_json(&job)?;
     } else {
         let mut text = Text::default();
         add_results(&mut text, &job);
-        output::print(text)?;
+        output::write_stdout(text)?;
     }
     Ok(Some(job))
 }
@@ -314,11 +314,11 @@ pub(super) fn describe_deleted(deleted: DeletedView) -> String {
     )
 }
 
-fn print_details(job: &JobView, json: bool) -> anyhow::Result<ExitCode> {
+fn print_details(job: &JobView, json: bool) -> anyhow::Result<()> {
     if json {
-        output::print_json(job)
+        output::write_json(job)
     } else {
-        output::print(details(job))
+        output::write_stdout(details(job)).map(drop)
     }
 }
 

@@ -29,9 +29,9 @@ pub(super) fn run(JournalCommand::Verify(args): &JournalCommand) -> anyhow::Resu
     let mut snapshot = local::snapshot(&args.folder)?;
     let verification = snapshot.verify();
     if args.json {
-        output::print_json(&verification_json(&snapshot, &verification))?;
+        output::write_json(&verification_json(&snapshot, &verification))?;
     } else {
-        output::print(render_verification(
+        output::write_stdout(render_verification(
             &snapshot,
             &verification,
             output::paint_stdout(),

@@ -62,7 +62,7 @@ pub(super) fn run(args: RunArgs) -> anyhow::Result<ExitCode> {
         file: Some(file),
         has_socket: true,
         log: Some(Arc::new(ProcessLog {
-            set_filter: Some(set_log).filter(|_| by_file),
+            set_filter: by_file.then_some(set_log),
         })),
         ..Environment::default()
     };

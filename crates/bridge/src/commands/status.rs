@@ -48,7 +48,8 @@ pub(crate) struct StatusArgs {
 /// Asks the bridge. If none answers, shows what waits in its data folder, and still fails.
 pub(super) fn run(args: &StatusArgs) -> anyhow::Result<ExitCode> {
     if let Some(folder) = &args.source.data_dir {
-        return folder::print(&JournalSnapshot::of(folder)?, args.json);
+        folder::print(&JournalSnapshot::of(folder)?, args.json)?;
+        return Ok(ExitCode::SUCCESS);
     }
     ask(args).or_else(|error| {
         if error.downcast_ref().is_some_and(ClientError::is_unanswered)
@@ -86,7 +87,7 @@ fn ask(args: &StatusArgs) -> anyhow::Result<ExitCode> {
                 if failure.is_none_or(|failure| failure.status().is_some()) {
                     return Err(error);
                 }
-                output::print(format!(
+                output::write_stdout(format!(
                     "{clear}{}\n",
                     output::escape(&format!("{error:#}"))
                 ))?;
@@ -255,8 +256,8 @@ fn add_sessions(text: &mut Text, sessions: &[SessionView]) {
             state(session.source.as_ref()),
             writes,
             session.brokers.join(" "),
-            session.sent_bytes.map(format::size).unwrap_or_default(),
-            session.received_bytes.map(format::size).unwrap_or_default(),
+            session.sent_bytes.map_or_default(format::size),
+            session.received_bytes.map_or_default(format::size),
         ]
     });
     let columns = ["session", "reads", "writes", "broker", "sent", "received"].map(Column::Left);

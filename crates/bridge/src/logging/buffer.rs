@@ -93,7 +93,7 @@ impl Write for Buffer {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         let add = |waiting| Some(waiting + cost(line)).filter(|sum| *sum <= self.limit);
         let waiting = &self.counters.waiting_bytes;
-        if waiting.fetch_update(Relaxed, Relaxed, add).is_ok() {
+        if waiting.try_update(Relaxed, Relaxed, add).is_ok() {
             return self.queue.write(line);
         }
         self.counters.lost_lines.fetch_add(1, Relaxed);

@@ -12,9 +12,9 @@ use serde::Serialize;
 
 use crate::exit;
 
-/// Writes `text` to standard output.
+/// Writes `text` to standard output, as the end of a command that has succeeded.
 pub(crate) fn print(text: impl AsRef<str>) -> anyhow::Result<ExitCode> {
-    write_stdout(text.as_ref()).map(|_| ExitCode::SUCCESS)
+    write_stdout(text).map(|_| ExitCode::SUCCESS)
 }
 
 /// Writes `bytes` to standard output as they are, unless it is a terminal.
@@ -27,17 +27,20 @@ pub(crate) fn print_raw(bytes: &[u8]) -> anyhow::Result<ExitCode> {
     written.map(|_| ExitCode::SUCCESS)
 }
 
-/// Writes `value` to standard output as JSON on several lines, with sorted fields.
+/// Like [`write_json`], as the end of a command that has succeeded.
 pub(crate) fn print_json(value: &impl Serialize) -> anyhow::Result<ExitCode> {
-    print(escape_json(&format!(
-        "{:#}\n",
-        serde_json::to_value(value)?
-    )))
+    write_json(value).map(|()| ExitCode::SUCCESS)
+}
+
+/// Writes `value` to standard output as JSON on several lines, with sorted fields.
+pub(crate) fn write_json(value: &impl Serialize) -> anyhow::Result<()> {
+    let text = format!("{:#}\n", serde_json::to_value(value)?);
+    write_stdout(escape_json(&text)).map(drop)
 }
 
 /// Writes `text` to standard output. Returns false if the reader has closed the pipe.
-pub(crate) fn write_stdout(text: &str) -> anyhow::Result<bool> {
-    write_bytes(sanitize(text, paint_stdout()).as_bytes())
+pub(crate) fn write_stdout(text: impl AsRef<str>) -> anyhow::Result<bool> {
+    write_bytes(sanitize(text.as_ref(), paint_stdout()).as_bytes())
 }
 
 pub(super) fn write_bytes(bytes: &[u8]) -> anyhow::Result<bool> {

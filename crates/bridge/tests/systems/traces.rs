@@ -1,6 +1,5 @@
 //! Traces, as a collector receives them from the built binary.
 
-use std::convert::Infallible;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -73,7 +72,7 @@ impl Collector {
 async fn receive(
     requests: Arc<Mutex<Vec<(String, Value)>>>,
     request: Request<Incoming>,
-) -> Result<Response<Full<&'static [u8]>>, Infallible> {
+) -> Result<Response<Full<&'static [u8]>>, !> {
     assert_eq!(request.headers()["content-type"], "application/json");
     let head = format!(
         "{} {} {:?}",

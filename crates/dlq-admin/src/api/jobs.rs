@@ -219,13 +219,9 @@ fn summary(job: &JobStatus) -> String {
     }
     let (state, failed) = (job.state_name(), job.failed_messages());
     let refused = Some(job.outcomes.refused).filter(|count| *count > 0);
-    let refused = refused
-        .map(|count| format!(", {count} refused"))
-        .unwrap_or_default();
+    let refused = refused.map_or_default(|count| format!(", {count} refused"));
     let archived = Some(job.deleted.archived).filter(|count| *count > 0);
-    let archived = archived
-        .map(|count| format!(" ({count} in the archive)"))
-        .unwrap_or_default();
+    let archived = archived.map_or_default(|count| format!(" ({count} in the archive)"));
     let progress = JobView::from(job.clone()).progress();
     format!("{state}: {progress}{archived}, {failed} failed{refused}")
 }

@@ -122,7 +122,7 @@ pub(crate) async fn tap(
     };
     let lines = stream::unfold(tap, |mut tap| async {
         let line = tap.line().await?;
-        Some((Ok::<_, std::convert::Infallible>(line), tap))
+        Some((Ok::<_, !>(line), tap))
     });
     let media = [(header::CONTENT_TYPE, "application/x-ndjson")];
     Ok((media, Body::from_stream(lines)).into_response())
@@ -170,7 +170,7 @@ impl Drop for Tap {
 impl TapEvent {
     fn of(passed: &TapRecord, with_payload: bool) -> Self {
         let (stored, message) = (&passed.stored, &passed.stored.message);
-        let payload = Some(&message.payload).filter(|_| with_payload);
+        let payload = with_payload.then_some(&message.payload);
         let text = payload.and_then(|payload| std::str::from_utf8(payload).ok());
         Self {
             at: passed.at.to_string(),

@@ -1,6 +1,5 @@
 //! The tokens of the admin API, of which only digests are kept.
 
-use std::convert::Infallible;
 use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -14,7 +13,7 @@ use super::role::AccessRole;
 use crate::error::{FileError, InvalidToken, MAX_TOKEN_LENGTH, MIN_TOKEN_LENGTH};
 
 /// The token that a file has now, or why it has none.
-pub(super) type WatchedToken = Reloading<Result<Arc<Token>, FileError>, Infallible>;
+pub(super) type WatchedToken = Reloading<Result<Arc<Token>, FileError>, !>;
 
 /// A token; its text is not kept.
 #[derive(Clone, PartialEq, Eq)]

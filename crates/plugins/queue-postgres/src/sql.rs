@@ -958,7 +958,7 @@ impl QueueDatabase for PostgresDatabase {
                     one(&connection.query_typed(&statement, &parameters).await?, 0)
                 })
                 .await?;
-            Ok(count.map(unsigned).unwrap_or_default())
+            Ok(count.map_or_default(unsigned))
         })
     }
 

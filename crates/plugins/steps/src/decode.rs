@@ -102,12 +102,7 @@ impl Decode {
                 ));
             }
         };
-        let digest = blake3::hash(
-            &protobuf
-                .as_ref()
-                .map(ProtobufType::descriptors)
-                .unwrap_or_default(),
-        );
+        let digest = blake3::hash(&protobuf.as_ref().map_or_default(ProtobufType::descriptors));
         Ok(Self {
             format,
             protobuf,
@@ -228,7 +223,7 @@ impl ProtobufType {
         match *self {}
     }
 
-    fn to_json(&self, _: &[u8]) -> Result<Vec<u8>, std::convert::Infallible> {
+    fn to_json(&self, _: &[u8]) -> Result<Vec<u8>, !> {
         match *self {}
     }
 }

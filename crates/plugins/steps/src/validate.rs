@@ -80,7 +80,7 @@ enum JsonValidator {}
 
 #[cfg(not(feature = "json-schema"))]
 impl JsonValidator {
-    fn check(&self, _: &[u8]) -> Result<(), std::convert::Infallible> {
+    fn check(&self, _: &[u8]) -> Result<(), !> {
         match *self {}
     }
 }

@@ -355,5 +355,5 @@ fn answer(sent: &mut [&mut BatchSlot], confirmations: Vec<(usize, Confirmation)>
 
 fn id_of(returned: &BasicReturnMessage) -> String {
     let id = returned.properties.message_id().as_ref();
-    id.map(ToString::to_string).unwrap_or_default()
+    id.map_or_default(ToString::to_string)
 }

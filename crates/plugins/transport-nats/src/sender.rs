@@ -159,7 +159,7 @@ impl NatsSender {
         Ok(match self.nats.streams(subject).await? {
             Ok(streams) => streams.is_empty().then(|| no_stream(subject)),
             // The user need not have the right to ask.
-            Err(refusal) => Some(refusal.detail).filter(|_| !refusal.is_forbidden),
+            Err(refusal) => (!refusal.is_forbidden).then_some(refusal.detail),
         })
     }
 }

@@ -370,8 +370,7 @@ impl Member<'_> {
             return Ok(None);
         };
         let interval = std::mem::replace(&mut stream.compared_at, asked_at).elapsed();
-        let passed =
-            Some(gaps.passed(&group)).filter(|_| is_only_reader(consumers, self.name, interval));
+        let passed = is_only_reader(consumers, self.name, interval).then_some(gaps.passed(&group));
         let after: Option<String> = field(&gaps.seen, "last-delivered-id");
         let correction = gaps.compare(&of_stream, group);
         let skipped = passed.unwrap_or(0) + correction.as_ref().map_or(0, |it| it.skipped);

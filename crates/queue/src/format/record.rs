@@ -112,7 +112,7 @@ impl<'a> JournalRecord<'a> {
             },
             RecordKind::Segments => {
                 let bounds = decode_seqs(&mut reader)?;
-                let pairs = bounds.chunks_exact(2).filter_map(|pair| pair.first_chunk());
+                let pairs = bounds.as_chunks().0.iter();
                 let older = pairs.map(|&[start, end]| start..end).collect();
                 Self::Segments(older, take_rest(&mut reader)?)
             }

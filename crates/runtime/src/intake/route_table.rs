@@ -208,7 +208,7 @@ impl RouteTable {
         };
         let found = self.durable.iter().find(|(steps, _)| has_it(steps));
         let route = found.and_then(|(_, index)| self.routes.get(*index));
-        route.map(|(_, fed)| fed.clone()).unwrap_or_default()
+        route.map_or_default(|(_, fed)| fed.clone())
     }
 
     fn route_of(&self, binding: &RunningBinding) -> Option<&RouteSpec> {

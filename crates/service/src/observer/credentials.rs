@@ -89,7 +89,7 @@ impl Certificates {
     }
 
     fn list(&self, config: &Config) -> Expiries {
-        let mut all = self.files.as_ref().map(Polled::get).unwrap_or_default();
+        let mut all = self.files.as_ref().map_or_default(Polled::get);
         for (section, store) in stores(config) {
             add(&mut all, &section, store.certificates());
         }

@@ -232,7 +232,7 @@ fn lost_steps(old: &Config, new: &Config, stored: Option<&StoredQueues<'_>>) -> 
             .routes
             .iter()
             .find(|it| it.state_queue().as_ref() == Some(&queue));
-        let kept = later.map(RouteSpec::durable_steps).unwrap_or_default();
+        let kept = later.map_or_default(RouteSpec::durable_steps);
         let binding_of = |step: &DurableStep| route.bindings.get(step.binding?);
         let mut steps = (route.durable_steps().into_iter())
             .filter(|step| step.spec.step.durability() != Durability::Optional)

@@ -11,8 +11,10 @@ mod tls;
 mod verifier;
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use tokio_rustls::rustls;
+use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 
 pub(crate) use expiry::ServerExpiry;
 pub use expiry::{CertificateExpiry, CertificateKind};
@@ -24,6 +26,15 @@ pub use reload::{Reload, Reloading};
 pub use settings::{ClientCertificate, Password, Secret, Tls, TlsVersion, Trust};
 pub use tls::KeyPair;
 pub(crate) use tls::{certified_key, trusting};
+
+/// The cryptography of all TLS connections. Its key exchanges are X25519, P-256 and P-384.
+#[expect(
+    deprecated,
+    reason = "ring has no post-quantum key exchange; decision 97 says why it stays"
+)]
+pub fn crypto_provider() -> Arc<CryptoProvider> {
+    Arc::new(ring::default_provider())
+}
 
 /// The keys that the TLS library supports, and how to make one.
 pub(crate) const SUPPORTED_KEYS: &str = "supported are RSA with 2048 to 4096 bits, P-256, P-384 and \

@@ -266,8 +266,7 @@ impl Connector {
                 _ => "",
             };
             let mut maker = MakeRustlsConnect::new((**tls).clone());
-            let tls = MakeTlsConnect::<DatabaseStream>::make_tls_connect(&mut maker, name);
-            let tls = tls.map_err(|error| unreachable(error.to_string()))?;
+            let Ok(tls) = MakeTlsConnect::<DatabaseStream>::make_tls_connect(&mut maker, name);
             Connection::new(config.connect_raw(stream, tls).await.inspect_err(|error| {
                 if matches!(tls_error(error), Some(DialError::UnknownIssuer)) {
                     self.settings.login().reload_trust_store();

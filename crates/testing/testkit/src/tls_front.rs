@@ -7,7 +7,6 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::io::copy_bidirectional;
 use tokio_rustls::TlsAcceptor;
-use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
@@ -95,7 +94,7 @@ impl TlsFrontBuilder {
             &[&TLS12, &TLS13][..]
         };
         // Name the provider, because another crate in the build may add a second one.
-        let provider = Arc::new(ring::default_provider());
+        let provider = bridge_net::keys::crypto_provider();
         let config = ServerConfig::builder_with_provider(Arc::clone(&provider))
             .with_protocol_versions(versions)
             .expect("versions that the provider knows");

@@ -127,7 +127,7 @@ impl Published {
 
     fn take_audit(&self) -> bool {
         self.audits_wanted
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |n| n.checked_sub(1))
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, |n| n.checked_sub(1))
             .is_ok()
     }
 }

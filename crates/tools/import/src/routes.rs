@@ -252,7 +252,7 @@ impl ImportedRoute<'_> {
             if let TopicMapping::Prefix { strip, add } = &self.mapping
                 && filter.pattern().strip_prefix(strip.as_str()) == Some("#")
             {
-                let back = Some(add).filter(|_| self.direction == TopicDirection::Both);
+                let back = (self.direction == TopicDirection::Both).then_some(add);
                 for topic in [strip]
                     .into_iter()
                     .chain(back)

@@ -99,11 +99,7 @@ impl Archive {
 impl Eraser<'_> {
     fn erase_in(&mut self, segment: &TrailSegment, may_grow: bool) -> io::Result<ControlFlow<()>> {
         let mut reader = BlockReader::open(self.storage, segment)?;
-        let mut before = reader
-            .header
-            .as_ref()
-            .map(|it| it.before)
-            .unwrap_or_default();
+        let mut before = reader.header.as_ref().map_or_default(|it| it.before);
         loop {
             match reader.next()? {
                 NextBlock::Block { chain, .. } => {

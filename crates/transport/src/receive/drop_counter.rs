@@ -5,7 +5,6 @@
 //! is removed.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
@@ -85,9 +84,9 @@ impl DropCounter {
     }
 
     /// Reads the counter for as long as the connection to `broker` lasts.
-    pub(super) async fn watch(&self, broker: &str) -> Infallible {
+    pub(super) async fn watch(&self, broker: &str) -> ! {
         let Some(topic) = &self.config.drop_counter else {
-            return pending().await;
+            pending().await
         };
         // The routes subscribe first.
         self.subscriptions.next_announcement().await;

@@ -102,7 +102,7 @@ impl Mood {
         chance.percent(percent)
             && self
                 .mischief
-                .fetch_update(Ordering::SeqCst, Ordering::SeqCst, spend)
+                .try_update(Ordering::SeqCst, Ordering::SeqCst, spend)
                 .is_ok()
     }
 

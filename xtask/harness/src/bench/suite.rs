@@ -120,7 +120,7 @@ fn conditions(results: &Results<'_>) -> String {
     format!(
         "The machine: {}. Other programs used {} % of the CPUs. The peer is {}. The figures are the medians of {} rounds.\n",
         machine(),
-        elsewhere.map(|spread| spread.shown(0)).unwrap_or_default(),
+        elsewhere.map_or_default(|spread| spread.shown(0)),
         real.map_or("", |(_, report)| &report.broker),
         rows.first().map_or(0, |(.., rounds)| rounds.len()),
     )
@@ -186,7 +186,7 @@ fn ratios(results: &Results<'_>) -> String {
             };
             let cells = MEASURES.map(|(.., read)| {
                 let ratio = ratio(report.of(&ours), report.of(&theirs), read);
-                ratio.map(|ratio| ratio.shown(2)).unwrap_or_default()
+                ratio.map_or_default(|ratio| ratio.shown(2))
             });
             let _ = writeln!(
                 text,

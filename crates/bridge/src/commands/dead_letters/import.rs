@@ -160,7 +160,7 @@ impl Batch {
 }
 
 impl Summary {
-    fn print(&self, json: bool) -> anyhow::Result<ExitCode> {
+    fn print(&self, json: bool) -> anyhow::Result<()> {
         let unreadable = self.outcomes.get("unreadable").copied().unwrap_or(0);
         let results = self.results.iter();
         if json {
@@ -168,7 +168,7 @@ impl Summary {
             let results = results.map(
                 |result| json!({ "line": result.line, "outcome": result.outcome, "id": result.id }),
             );
-            return output::print_json(&json!({
+            return output::write_json(&json!({
                 "requested": self.requested,
                 "kept": self.kept,
                 "unreadable": unreadable,
@@ -189,6 +189,6 @@ impl Summary {
                 "{unreadable} could not be read when they were exported"
             ));
         }
-        output::print(text)
+        output::write_stdout(text).map(drop)
     }
 }

@@ -64,20 +64,20 @@ async fn list(
     let (mut shown, mut unreadable, mut cursor) = (0, Vec::new(), None);
     let mut total = DeadLetterTotal::default();
     if let Some(folder) = client.folder.as_ref().filter(|_| !args.json) {
-        output::print(folder.header())?;
+        output::write_stdout(folder.header())?;
     }
     loop {
         let call = api::dead_letters(query, limit - shown, cursor.as_deref());
         let mut page = client.call(call).await?;
         // This comes after the first answer, because that may print a note.
         if args.json && cursor.is_none() {
-            output::print("{\"dead_letters\":[")?;
+            output::write_stdout("{\"dead_letters\":[")?;
         }
         page.items.truncate(limit - shown);
         if shown == 0 || page.total_is_exact {
             (total.total, total.total_is_exact) = (page.total, page.total_is_exact);
         }
-        output::print(if args.json {
+        output::write_stdout(if args.json {
             let lines = page.items.iter().zip(shown..).map(|(letter, index)| {
                 let comma = if index == 0 { "" } else { "," };
                 output::escape_json(&format!("{comma}\n{}", json!(letter)))

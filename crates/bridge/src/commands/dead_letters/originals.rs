@@ -37,8 +37,7 @@ pub(super) async fn advise_on_filter(client: &AdminClient, filter: &MessageQuery
     let topic = filter
         .topic
         .as_ref()
-        .map(|topic| format!(" '{topic}'"))
-        .unwrap_or_default();
+        .map_or_default(|topic| format!(" '{topic}'"));
     advise(groups.filter_map(|it| {
         let selection = format!(
             "--binding {}/{} --reason {}{topic}",

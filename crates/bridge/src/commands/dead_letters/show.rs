@@ -94,7 +94,7 @@ pub(super) fn run(args: &ShowArgs) -> anyhow::Result<ExitCode> {
             answer.extend(folder.map(|folder| ("bridge", folder.holder_json())));
             return output::print_json(&answer);
         }
-        let mut text = folder.map(FolderStatus::header).unwrap_or_default();
+        let mut text = folder.map_or_default(FolderStatus::header);
         text.field("message", &first.summary.message_id);
         text.optional("original", first.summary.original_id.as_ref());
         if let Some(cause) = first.summary.cause.as_ref().filter(|it| it.redrives > 0) {
@@ -113,7 +113,7 @@ pub(super) fn run(args: &ShowArgs) -> anyhow::Result<ExitCode> {
             text.raw(format!("    {line}\n"));
         }
         let summaries = letters.iter().map(|it| &it.summary);
-        output::print(text)?;
+        output::write_stdout(text)?;
         output::eprint(originals::advise_on_letters(summaries))?;
         Ok(ExitCode::SUCCESS)
     })

@@ -128,18 +128,14 @@ pub(super) fn run(
         for (key, comparison) in &mut bindings {
             let [before, after] = [&mut before, &mut after].map(|all| {
                 all.get_mut(key)
-                    .map(|it| it.receive(original, id, &message))
-                    .unwrap_or_default()
+                    .map_or_default(|it| it.receive(original, id, &message))
             });
             comparison.add(original, before, after, changed.is_some());
         }
     }
     for (key, comparison) in bindings.iter_mut().filter(|_| changed.is_some()) {
-        let [before, after] = [&mut before, &mut after].map(|all| {
-            all.get_mut(key)
-                .map(BindingTrial::finish)
-                .unwrap_or_default()
-        });
+        let [before, after] = [&mut before, &mut after]
+            .map(|all| all.get_mut(key).map_or_default(BindingTrial::finish));
         comparison.compare(
             || "at the end, when all timers have expired".to_owned(),
             before,
@@ -152,7 +148,7 @@ pub(super) fn run(
             .iter()
             .map(|(key, it)| (key.to_string(), it))
             .collect();
-        output::print_json(
+        output::write_json(
             &json!({ "messages": originals.len(), "bindings": bindings, "notes": notes }),
         )?;
     } else {
@@ -172,7 +168,7 @@ pub(super) fn run(
                 "to see what an edit changes, edit a copy of the file, and name it with --changed",
             );
         }
-        output::print(text)?;
+        output::write_stdout(text)?;
     }
     Ok(exit::status(is_same))
 }

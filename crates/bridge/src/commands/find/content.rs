@@ -108,7 +108,7 @@ async fn search(
             let complete = results.complete(query);
             if !args.json && !complete.as_ref().is_empty() {
                 progress = None;
-                output::print(complete)?;
+                output::write_stdout(complete)?;
             }
             if results.originals.len() >= limit
                 && (step.percent < 100 || !page.originals.is_empty())
@@ -162,7 +162,7 @@ fn report(
             incidents,
             ..
         } = results;
-        output::print_json(&json!({
+        output::write_json(&json!({
             "originals": originals, "messages": messages, "searched": searched, "more": more,
             "gaps": gaps, "hints": hints, "incidents": incidents,
         }))?;
@@ -199,7 +199,7 @@ fn report(
         text.sentence(line);
     }
     super::add_incidents(&mut text, &results.incidents);
-    output::print(text)?;
+    output::write_stdout(text)?;
     Ok(exit::status(found))
 }
 

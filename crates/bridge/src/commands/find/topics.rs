@@ -17,7 +17,7 @@ pub(super) async fn find(
 ) -> anyhow::Result<ExitCode> {
     let found = client.call(api::topics(query, args.limit)).await?;
     if args.json {
-        output::print_json(&serde_json::to_value(&found)?)?;
+        output::write_json(&serde_json::to_value(&found)?)?;
         return Ok(exit::status(found.total > 0));
     }
     let mut text = Text::default();
@@ -42,6 +42,6 @@ pub(super) async fn find(
     for line in &found.gaps {
         text.sentence(line);
     }
-    output::print(text)?;
+    output::write_stdout(text)?;
     Ok(exit::status(found.total > 0))
 }

@@ -1,7 +1,6 @@
 //! Shows how many messages wait at each binding of a data folder.
 
 use std::collections::BTreeMap;
-use std::process::ExitCode;
 
 use bridge_core::{Clock as _, SystemClock, Timestamp};
 use bridge_queue::{BindingInfo, JournalSnapshot, ViewInfo};
@@ -11,12 +10,12 @@ use serde_json::{Value, json};
 use crate::output::{self, Column, FolderStatus, format};
 
 /// Shows how many messages wait at each binding of a data folder.
-pub(super) fn print(snapshot: &JournalSnapshot, json: bool) -> anyhow::Result<ExitCode> {
+pub(super) fn print(snapshot: &JournalSnapshot, json: bool) -> anyhow::Result<()> {
     let (folder, bindings) = (FolderStatus::of(snapshot), snapshot.inspection().bindings);
     let now = SystemClock::new().wall();
     if json {
         let bindings: Vec<_> = bindings.iter().map(|info| to_json(info, now)).collect();
-        return output::print_json(&json!({
+        return output::write_json(&json!({
             "bridge": folder.holder_json(),
             "undamaged": folder.undamaged,
             "bindings": bindings,
@@ -46,7 +45,7 @@ pub(super) fn print(snapshot: &JournalSnapshot, json: bool) -> anyhow::Result<Ex
         text.line(format!("the steps of route {route} have {size} of state"));
     }
     text.raw(folder.damage_warning());
-    output::print(text)
+    output::write_stdout(text).map(drop)
 }
 
 fn row(info: &BindingInfo, now: Timestamp) -> [String; 7] {

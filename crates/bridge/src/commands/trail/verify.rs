@@ -105,7 +105,7 @@ pub(super) fn run(
     let unchecked = offline_action_files(&data_dir);
     let unchecked = unchecked.with_context(|| format!("reading {}", data_dir.display()))?;
     if args.inspect.json {
-        output::print_json(&to_json(&report, found, &unchecked))?;
+        output::write_json(&to_json(&report, found, &unchecked))?;
     } else {
         let mut text = render(&report, found);
         if !unchecked.is_empty() {
@@ -119,7 +119,7 @@ pub(super) fn run(
         } else {
             conclude_failure(&mut text, &report, found);
         }
-        output::print(text)?;
+        output::write_stdout(text)?;
     }
     Ok(exit::status(passes))
 }

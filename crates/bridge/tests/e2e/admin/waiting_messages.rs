@@ -110,7 +110,7 @@ async fn messages_are_seen_while_they_pass() {
     let tap = env.ask("tap all --payload --count 2");
     let publishing = async {
         // Publish until the tap is open: it shows only later messages.
-        for n in 0.. {
+        for n in 0..u64::MAX {
             env.publish([RawPublish::new("good/1", format!("value {n}"))])
                 .await;
         }

@@ -243,7 +243,7 @@ async fn a_collision_on_a_busy_line_with_latency_is_named_and_slowed() {
     let mut source = RawClient::connect(plant.port(), "source").await.unwrap();
     let feeding = tokio::spawn(async move {
         let mut pace = tokio::time::interval(Duration::from_millis(20));
-        for number in 0.. {
+        for number in 0..u64::MAX {
             pace.tick().await;
             source.publish(numbered("t", number, 64)).await.unwrap();
         }

@@ -79,7 +79,7 @@ fn more_routes() -> String {
 /// Publishes the messages of line 1 and of the machines until it is aborted.
 async fn traffic(port: u16) {
     let mut client = RawClient::connect(port, "line-1").await.unwrap();
-    for n in 0_u32.. {
+    for n in 0..u32::MAX {
         let message = RawPublish::new(format!("sensors/line-1/axis-{}", n % 3), n.to_string());
         client.publish(message.qos(1)).await.unwrap();
         let machine = n as usize * 7 % 38;

@@ -37,8 +37,8 @@ async fn refuse_at_each(group: &Group, count: u64) -> Vec<String> {
     for number in 0..2 {
         let id = wait_for("they are refused", TIMEOUT, async || {
             let list = group.ask(number, "GET", "dead-letters", "").await;
-            Some(list["items"][0]["id"].as_str()?.to_owned())
-                .filter(|_| list["total"].as_u64() >= Some(count))
+            let id = list["items"][0]["id"].as_str()?.to_owned();
+            (list["total"].as_u64() >= Some(count)).then_some(id)
         });
         ids.push(id.await);
     }

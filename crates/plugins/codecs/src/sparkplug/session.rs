@@ -243,6 +243,6 @@ pub(crate) fn path(node: &str, device: Option<&str>) -> String {
 
 /// No topic has a `+`, so a device is never taken for a node with a longer prefix.
 fn key(what: &str, node: &str, device: Option<&str>) -> Vec<u8> {
-    let device = device.map(|it| format!("+{it}")).unwrap_or_default();
+    let device = device.map_or_default(|it| format!("+{it}"));
     format!("+{what}+{node}{device}").into_bytes()
 }

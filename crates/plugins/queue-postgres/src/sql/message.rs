@@ -327,7 +327,7 @@ fn decode_refusal(row: &Row) -> Result<Placement, RowDecodeError> {
     };
     let at = |column: &str| -> Result<Timestamp, RowDecodeError> {
         let time: Option<SystemTime> = row.try_get(column)?;
-        Ok(time.map(timestamp).unwrap_or_default())
+        Ok(time.map_or_default(timestamp))
     };
     let (first_refusal, last_refusal) = (at("first_refusal")?, at("last_refusal")?);
     let attempts: Option<i64> = row.try_get("attempts")?;

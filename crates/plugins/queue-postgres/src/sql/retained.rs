@@ -145,8 +145,8 @@ pub(super) async fn read(
             &[],
         )
         .await?;
-    let next = one(&rows, 0)?.map(unsigned).unwrap_or_default();
-    let end = one(&rows, 1)?.map(unsigned).unwrap_or_default();
+    let next = one(&rows, 0)?.map_or_default(unsigned);
+    let end = one(&rows, 1)?.map_or_default(unsigned);
     // After a failover or a restored backup, the numbers may begin again.
     let since = since.filter(|since| *since <= end);
     let (since, limit) = (since.map(|since| since.to_string()), signed(limit));

@@ -61,7 +61,7 @@ impl QueueState {
 
     pub(crate) fn shares(&self, binding: &BindingKey) -> MemberShares {
         let slot = self.slots.get(binding);
-        slot.map(|slot| slot.shares.clone()).unwrap_or_default()
+        slot.map_or_default(|slot| slot.shares.clone())
     }
 
     /// Returns whether this changes the note.

@@ -301,10 +301,7 @@ impl Curve {
 
 fn total_at(points: &[CurvePoint], time: EventTime) -> Increase {
     let (earlier, later) = points.split_at(points.partition_point(|it| it.time <= time));
-    let mut total = earlier
-        .last()
-        .map(|it| it.total.clone())
-        .unwrap_or_default();
+    let mut total = earlier.last().map_or_default(|it| it.total.clone());
     let from = earlier.iter().rfind(|it| it.counts);
     if let Some((from, to)) = from.zip(later.iter().find(|it| it.counts)) {
         let whole = (&to.total.amount - &from.total.amount).normalized();

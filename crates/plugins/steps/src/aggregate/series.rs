@@ -314,7 +314,7 @@ impl Series {
             let read = (changed == Some(window.start) || old.is_empty()).then(|| window.fields());
             let read = read.transpose()?.unwrap_or_default();
             for (name, curve) in curves {
-                let before = from.map(|it| curve.at(it)).unwrap_or_default();
+                let before = from.map_or_default(|it| curve.at(it));
                 let increase = &curve.at(window.end) - &before;
                 let (first, last) = curve.span().unwrap_or_default();
                 let covered = last

@@ -177,7 +177,7 @@ async fn i19_a_message_that_waits_in_the_bridge_is_not_delivered_again() {
     let end = tokio::time::Instant::now() + Duration::from_secs(3);
     let consumer = wait_for("the time passes", TIMEOUT, async || {
         let mut list = nats.client().values("api CONSUMER.LIST.numbers {}").await;
-        Some(list[0]["consumers"][0].take()).filter(|_| tokio::time::Instant::now() > end)
+        (tokio::time::Instant::now() > end).then(|| list[0]["consumers"][0].take())
     })
     .await;
     assert_eq!(consumer["num_ack_pending"], 3);

@@ -6,7 +6,6 @@
 mod size_limit;
 
 use std::collections::VecDeque;
-use std::convert::Infallible;
 use std::fmt::Display;
 use std::future::ready;
 use std::time::Duration;
@@ -92,7 +91,7 @@ impl<'a> Bundler<'a> {
     }
 
     /// Sends each bundle when it is due.
-    pub(super) async fn run(&self) -> Infallible {
+    pub(super) async fn run(&self) -> ! {
         let mut size_limit = SizeLimit::default();
         loop {
             let due_at = self.state().due_at(&self.limits);

@@ -107,7 +107,7 @@ impl TransferTask {
             let key = &binding.queue_key;
             let known = before.remove(key);
             let last_transfer = known.as_ref().and_then(|it| it.last_transfer);
-            let mut history = known.map(|it| it.history).unwrap_or_default();
+            let mut history = known.map_or_default(|it| it.history);
             let mut progress = binding.progress();
             if !self.store.may_send(key) {
                 progress.path = Reachability::Halted;

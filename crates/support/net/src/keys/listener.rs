@@ -3,14 +3,12 @@
 //! If the certificate of the listener cannot be read again, the old one stays in use. The authorities of its
 //! clients and their revocation lists do not: without them, the listener refuses everybody.
 
-use std::convert::Infallible;
 use std::fmt;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::client::danger::HandshakeSignatureValid;
-use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::{CertificateDer, UnixTime};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
 use tokio_rustls::rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
@@ -21,7 +19,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::revocation::Revocations;
 use super::tls::{revocations, roots, versions};
-use super::{FileContents, KeyError, KeyPair, Reload, Reloading, Tls, Trust};
+use super::{FileContents, KeyError, KeyPair, Reload, Reloading, Tls, Trust, crypto_provider};
 
 type ClientCheck = Result<Arc<dyn ClientCertVerifier>, KeyError>;
 
@@ -29,7 +27,7 @@ type ClientCheck = Result<Arc<dyn ClientCertVerifier>, KeyError>;
 pub struct ServerCertificate {
     tls: Tls,
     own: Reloading<KeyPair, KeyError>,
-    clients: Reloading<ClientCheck, Infallible>,
+    clients: Reloading<ClientCheck, !>,
     /// `None` while everybody is refused. The token is cancelled when the files about clients change.
     current: Mutex<(Option<TlsAcceptor>, CancellationToken)>,
 }
@@ -90,7 +88,7 @@ impl ServerCertificate {
     }
 
     fn build(&self) -> Result<TlsAcceptor, KeyError> {
-        let mut config = ServerConfig::builder_with_provider(ring::default_provider().into())
+        let mut config = ServerConfig::builder_with_provider(crypto_provider())
             .with_protocol_versions(versions(&self.tls))
             .map_err(KeyError::Tls)?
             .with_client_cert_verifier(ClientCheck::clone(&self.clients.current())?)
@@ -112,7 +110,7 @@ fn client_check(tls: &Tls, contents: &FileContents) -> ClientCheck {
     };
     let revocations = revocations(tls, contents)?;
     let roots = roots(path, &revocations.authorities)?.into();
-    let web = WebPkiClientVerifier::builder_with_provider(roots, ring::default_provider().into());
+    let web = WebPkiClientVerifier::builder_with_provider(roots, crypto_provider());
     let web = web
         .build()
         .map_err(|error| KeyError::Defect(error.to_string()))?;

@@ -7,7 +7,6 @@ use std::collections::HashSet;
 
 use bridge_core::Timestamp;
 use tokio_rustls::rustls::CertificateError;
-use tokio_rustls::rustls::crypto::ring::default_provider;
 use tokio_rustls::rustls::pki_types::{
     CertificateDer, SignatureVerificationAlgorithm, SubjectPublicKeyInfoDer,
 };
@@ -174,7 +173,9 @@ impl<'a> CertificateFields<'a> {
         let verify = || {
             let &[message, _, signature] = elements(der)?.first_chunk()?;
             let signature = AnyRef::from_der(signature).ok()?.value().get(1..)?;
-            let algorithms = default_provider().signature_verification_algorithms.all;
+            let algorithms = super::crypto_provider()
+                .signature_verification_algorithms
+                .all;
             Some(is_signature(
                 &self.public_key.into(),
                 algorithms,

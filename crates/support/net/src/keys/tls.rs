@@ -18,7 +18,7 @@ use super::revocation::Revocations;
 use super::verifier::{Accepted, CertificateVerifier, legacy_public_key, may_issue};
 use super::{
     ClientCertificate, FileContents, KeyError, PemFile, Secret, ServerExpiry, Tls, TlsVersion,
-    Trust, expiry, pem,
+    Trust, crypto_provider, expiry, pem,
 };
 
 /// A certificate of the bridge with its private key.
@@ -101,7 +101,7 @@ pub(crate) fn trusting(
     contents: &FileContents,
     server: &ServerExpiry,
 ) -> Result<ClientConfig, KeyError> {
-    let provider = Arc::new(ring::default_provider());
+    let provider = crypto_provider();
     let mut revocations = revocations(tls, contents)?;
     // This fails only without issuers.
     let web = |issuers: RootCertStore| {

@@ -236,7 +236,6 @@ fn check_dates(certificate: &Certificate, now: UnixTime) -> Result<(), Certifica
 mod tests {
     use std::time::Duration;
 
-    use tokio_rustls::rustls::crypto::ring::default_provider;
     use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 
     use super::*;
@@ -271,7 +270,7 @@ hAiY
             accepted: Accepted::IssuedBy(None, vec![read(AUTHORITY)]),
             revocations: Revocations::default(),
             expiry: ServerExpiry::default(),
-            algorithms: default_provider().signature_verification_algorithms,
+            algorithms: crate::keys::crypto_provider().signature_verification_algorithms,
         };
         let verify = |certificate: &CertificateDer<'_>| {
             let name = ServerName::try_from("localhost").unwrap();

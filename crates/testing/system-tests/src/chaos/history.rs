@@ -134,11 +134,7 @@ impl fmt::Display for RunHistory {
             let text = format!("{} reports {:.1?}", name(&status.bridge), status.conditions);
             lines.push((status.at, text));
         }
-        let end = self
-            .statuses
-            .last()
-            .map(|status| status.at)
-            .unwrap_or_default();
+        let end = self.statuses.last().map_or_default(|status| status.at);
         for (node, server) in &self.servers {
             let node = name(node);
             for (number, sent) in server.published.iter().enumerate() {

@@ -27,11 +27,7 @@ fn settings(headers: &[(&str, &str)]) -> WebSocket {
     }
 }
 
-#[expect(
-    clippy::result_large_err,
-    clippy::unnecessary_wraps,
-    reason = "the library requires this type"
-)]
+#[expect(clippy::unnecessary_wraps, reason = "the library requires this type")]
 fn agree(_: &Asked, mut response: Response) -> Result<Response, ErrorResponse> {
     let agreed = HeaderValue::from_static("mqtt");
     response

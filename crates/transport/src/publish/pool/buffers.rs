@@ -28,7 +28,7 @@ impl BufferLevels {
 
     /// An empty buffer always has room.
     pub(super) fn has_room(&self, index: usize, now: Duration) -> bool {
-        let waiting = self.0.get(index).map(|it| it.waiting).unwrap_or_default();
+        let waiting = self.0.get(index).map_or_default(|it| it.waiting);
         let mut rates = self.0.iter().flat_map(|it| it.sent_until(now));
         waiting.entries == 0
             || rates.any(|rate| waiting.entries < rate.entries && waiting.bytes < rate.bytes)

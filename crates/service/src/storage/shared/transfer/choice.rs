@@ -213,7 +213,7 @@ mod tests {
         };
         let text =
             |it: TransferChoice<'_>| format!("{} of {} to {}", it.entries, it.member, it.to.name);
-        choose(&backlog, others).map(text).unwrap_or_default()
+        choose(&backlog, others).map_or_default(text)
     }
 
     fn group(b: SendState, c: SendState) -> [OtherOwner; 2] {

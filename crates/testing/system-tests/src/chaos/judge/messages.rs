@@ -540,9 +540,7 @@ impl<'a> FlowJudge<'a> {
     fn describe(&self, number: usize) -> String {
         let (sent, (route, binding)) = (&self.published[number], self.flow.binding);
         let arrived = self.first.get(&number).and_then(|receipt| receipt.at);
-        let arrived = arrived
-            .map(|at| format!(", arrived at {at:.1?}"))
-            .unwrap_or_default();
+        let arrived = arrived.map_or_default(|at| format!(", arrived at {at:.1?}"));
         format!(
             "{route}/{binding}: message {number} on {}, published at {:.1?}{arrived}",
             sent.topic, sent.at

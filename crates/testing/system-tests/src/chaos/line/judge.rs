@@ -79,9 +79,7 @@ pub(super) fn judge(
         let (fault, detail) = if is_backlog {
             let [ours, theirs] = [ours, theirs].map(|it| last_arrival(it));
             let is_slow = ours * 9 > theirs.max(tcp.unwrap_or_default()) * 10 + MAX_WAIT * 9;
-            let tcp = tcp
-                .map(|it| format!(", plain TCP: {}", show(it)))
-                .unwrap_or_default();
+            let tcp = tcp.map_or_default(|it| format!(", plain TCP: {}", show(it)));
             let detail = format!(
                 "{topic}: complete after {} (Mosquitto: {}{tcp})",
                 show(ours),
