@@ -281,21 +281,26 @@ fn check_tokens(source: &str, tokens: &[Token<&str>]) -> Result<(), InvalidStep>
     Ok(())
 }
 
-/// Refuses the operators that jaq would group in another way than jq. The parsed expression no longer
-/// shows where parentheses were.
+/// Refuses the operators that the versions of jq and jaq group in different ways. The parsed expression no
+/// longer shows where parentheses were.
 fn check_precedence(source: &str, tokens: &[Token<&str>]) -> Result<(), InvalidStep> {
     /// What has come since the last operator that ends its reach.
     #[derive(Default)]
     struct Open {
-        product: bool,
+        alternative: bool,
         assignment: bool,
         operator: bool,
     }
-    let (mut open, mut outer, mut follows_operator) = (Open::default(), Vec::new(), true);
+    let (mut open, mut outer) = (Open::default(), Vec::new());
     for (index, Token(text, kind)) in tokens.iter().enumerate() {
         let is_field = matches!(tokens.get(index + 1), Some(Token(":", _)));
+        let is_assignment = matches!(kind, Tok::Sym)
+            && text.ends_with('=')
+            && !matches!(*text, "==" | "!=" | "<=" | ">=");
         let remedy = match *text {
-            "%" if open.product => Some("write `(a * b) % c` or `a * (b % c)`"),
+            _ if is_assignment && open.alternative => {
+                Some("write `(.a // .b) = c` or `.a // (.b = c)`")
+            }
             "//" if open.assignment => Some("write `.a = (.b // c)` or `(.a = .b) // c`"),
             "as" if open.operator && !is_field => {
                 Some("write `(a + b) as $x` or `a + (b as $x | c)`")
@@ -308,42 +313,21 @@ fn check_precedence(source: &str, tokens: &[Token<&str>]) -> Result<(), InvalidS
             );
             return Err(InvalidStep::new(message, remedy).at(load::span(source, text)));
         }
-        let is_operator = match *text {
-            "|" | "," | ";" | ":" | "then" | "elif" | "else" => {
-                open = Open::default();
-                true
-            }
-            "if" | "reduce" | "foreach" => {
-                outer.push((*text, take(&mut open)));
-                true
-            }
-            "try" if !is_field => {
-                open.operator = true;
-                true
-            }
+        match *text {
+            "|" | "," | ";" | ":" | "then" | "elif" | "else" => open = Open::default(),
+            "if" | "reduce" | "foreach" => outer.push((*text, take(&mut open))),
+            "try" if !is_field => open.operator = true,
             "end" | "as" => {
                 let ended = outer.pop_if(|(word, _)| (*word == "if") == (*text == "end"));
                 open = ended.map_or(open, |(_, before)| before);
-                false
             }
-            "*" | "/" | "%" | "+" | "-" | "<" | "<=" | ">" | ">=" | "==" | "!=" | "and" | "or"
-            | "//" => {
-                // A sign does not end a product.
-                open.product = matches!(*text, "*" | "/") || (open.product && follows_operator);
+            "*" | "/" | "%" | "+" | "-" | "<" | "<=" | ">" | ">=" | "==" | "!=" | "and" | "or" => {
                 open.operator = true;
-                true
             }
-            _ if matches!(kind, Tok::Sym) && text.ends_with('=') => {
-                open = Open {
-                    product: false,
-                    assignment: true,
-                    operator: true,
-                };
-                true
-            }
-            _ => false,
-        };
-        follows_operator = is_operator;
+            "//" => (open.alternative, open.operator) = (true, true),
+            _ if is_assignment => (open.assignment, open.operator) = (true, true),
+            _ => {}
+        }
     }
     Ok(())
 }
@@ -362,6 +346,11 @@ fn syntax_error(source: &str, error: Option<&load::Error<&str>>) -> InvalidStep 
     let Some((expected, found)) = first else {
         return InvalidStep::new("this is not a jq expression", remedy);
     };
+    if expected == "associative operator" {
+        let message = format!("`{found}` follows another comparison");
+        return InvalidStep::new(message, "write `(a < b) == c`, or `a < b and b < c`")
+            .at(load::span(source, found));
+    }
     let message = match (expected, found) {
         (_, "") => format!("the expression ends too early: expected {expected}"),
         ("nothing" | "token", _) => format!("unexpected `{found}`"),

@@ -162,9 +162,8 @@ fn generated_expressions_give_the_result_of_jq_or_an_error() {
 #[test]
 fn an_operator_that_jaq_would_group_in_another_way_needs_parentheses() {
     for source in [
-        ".v / 10 % 100",
-        "2 * -.v % 3",
-        "2 * if . then 1 else 2 end % 3",
+        ".x // .a = 5",
+        ".a // .b |= . + 1",
         ".a = .b // 1",
         "1 + 2 as $x | $x * 2",
         "try 1 catch . as $e | 2",
@@ -176,7 +175,9 @@ fn an_operator_that_jaq_would_group_in_another_way_needs_parentheses() {
         );
     }
     for source in [
-        "(.v / 10) % 100",
+        ".v / 10 % 100",
+        ".x // (.w = 34) | .w",
+        "if .x // .v >= 1 then 34 else 0 end",
         ".v * 0 + 134 % 100",
         "0 + reduce .v as $x (0; 34)",
         ".w = (.x // 34) | .w",
@@ -188,6 +189,12 @@ fn an_operator_that_jaq_would_group_in_another_way_needs_parentheses() {
             "{source}"
         );
     }
+}
+
+#[test]
+fn two_comparisons_in_a_row_are_refused_as_jq_refuses_them() {
+    let refused = Transform::new(jq(".a > 0 == true")).unwrap_err();
+    assert_eq!(refused.message, "`==` follows another comparison");
 }
 
 #[test]
