@@ -82,7 +82,7 @@ pub(crate) fn outgoing(
         binding.qos.unwrap_or(stored.message.qos)
     };
     let envelope = &binding.envelope;
-    if envelope.mqtt_header == HeaderPolicy::Remove {
+    if envelope.mqtt_header != HeaderPolicy::Ignore {
         set_header(
             &mut properties.user_properties,
             envelope,
@@ -376,6 +376,16 @@ mod tests {
         assert_eq!(headers(&spec), 1);
         spec.envelope.mqtt_header = HeaderPolicy::Remove;
         assert_eq!(headers(&spec), 0);
+        // Inside the true header, it would come out again behind a source that trusts it.
+        spec.envelope.mqtt_header = HeaderPolicy::Add;
+        let sent = map(&message, &spec, 0).unwrap().properties.user_properties;
+        assert!(
+            !sent
+                .get(mqtt_header::NAME)
+                .unwrap()
+                .contains("MQTT-Message")
+        );
+        spec.envelope.mqtt_header = HeaderPolicy::Remove;
         let relay = Template::parse("{header[mqtt-message]}").unwrap();
         spec.envelope.headers = vec![(mqtt_header::NAME.to_owned(), relay)];
         assert_eq!(headers(&spec), 1);
