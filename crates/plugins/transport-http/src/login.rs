@@ -44,7 +44,8 @@ pub(crate) fn authorization(
         }
         None => secret.map(|token| format!("Bearer {token}")),
     };
-    text.map(HeaderValue::try_from).transpose().map_err(|_| {
+    let value = text.map(|text| HeaderValue::from_bytes(text.as_bytes()));
+    value.transpose().map_err(|_| {
         LinkFault::unavailable("the token contains a character that a header cannot have")
     })
 }

@@ -7,7 +7,7 @@ use hyper::header::HeaderValue;
 use crate::settings::HttpSettings;
 
 pub(crate) fn hide(text: &str, settings: &HttpSettings, login: Option<&HeaderValue>) -> String {
-    let login = login.and_then(|login| login.to_str().ok());
+    let login = login.and_then(|login| str::from_utf8(login.as_bytes()).ok());
     let basic = login.and_then(|login| login.strip_prefix("Basic "));
     let basic = basic.and_then(|text| String::from_utf8(BASE64.decode(text.as_bytes()).ok()?).ok());
     let password = basic

@@ -213,7 +213,7 @@ async fn a_token_that_the_server_repeats_with_escapes_is_not_shown() {
         format!("400 No\n\n{{\"got\":\"{echo}\"}}")
     });
     let session = format!(
-        "url: 'http://127.0.0.1:{}', token: hunter/2/hunter",
+        "url: 'http://127.0.0.1:{}', token: hunter/ö/hunter",
         app.port()
     );
     let site = ConformanceSetup::sending(executable(), &session, "").await;
