@@ -33,7 +33,13 @@ pub(crate) use tls::{certified_key, trusting};
     reason = "ring has no post-quantum key exchange; decision 97 says why it stays"
 )]
 pub fn crypto_provider() -> Arc<CryptoProvider> {
-    Arc::new(ring::default_provider())
+    use ring::kx_group::{SECP256R1, SECP384R1, X25519};
+    Arc::new(CryptoProvider {
+        // A client begins with the first one. The library would begin with P-384, which needs more CPU,
+        // and another round trip at a server that does not have it.
+        kx_groups: vec![X25519, SECP256R1, SECP384R1],
+        ..ring::default_provider()
+    })
 }
 
 /// The keys that the TLS library supports, and how to make one.
@@ -121,5 +127,16 @@ impl Password {
                 done.map_err(|error| KeyError::Defect(error.to_string()))?
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_client_begins_with_the_key_exchange_x25519() {
+        let first = crypto_provider().kx_groups[0].name();
+        assert_eq!(first, rustls::NamedGroup::X25519);
     }
 }
