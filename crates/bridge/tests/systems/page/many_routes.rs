@@ -74,7 +74,10 @@ async fn one_destination_of_40_routes_is_one_entry_on_the_first_screen_of_a_phon
         .await;
     browser.sees("38 queued").await;
     let text = browser.text().await;
-    assert_eq!(text.matches("Connection refused").count(), 1, "{text}");
+    // The timeline names the cause too, as soon as it has been refreshed.
+    let present = text.lines().filter(|line| !line.contains("until now: "));
+    let causes = present.filter(|line| line.contains("Connection refused"));
+    assert_eq!(causes.count(), 1, "{text}");
     assert!(!text.contains("All is well"), "{text}");
     assert_eq!(page.count(".conditions > li").await, 1, "{text}");
     // The picture marks the routes, the destination and the line between them, but not the source.
