@@ -126,6 +126,15 @@ pub(crate) fn keeps_exchanges(config: &Config, session: &Name) -> bool {
     })
 }
 
+/// Whether a binding can publish with QoS 2 to `session`.
+pub(crate) fn sends_qos_2(config: &Config, session: &Name) -> bool {
+    config.routes.iter().any(|route| {
+        let mut bindings = route.bindings.iter();
+        bindings
+            .any(|it| it.sink == *session && it.qos.or(asked_qos(route)) == Some(QoS::ExactlyOnce))
+    })
+}
+
 fn asked_qos(route: &RouteSpec) -> Option<QoS> {
     route.subscriptions.iter().map(|asked| asked.qos).max()
 }

@@ -26,7 +26,7 @@ use tokio::time::timeout;
 use self::client_ids::AfterClientIds;
 use crate::config::Config;
 use crate::events::EventSession;
-use crate::promise::keeps_exchanges;
+use crate::promise::{keeps_exchanges, sends_qos_2};
 
 /// How long a reload waits for a broker to answer to changed subscriptions.
 const SUBSCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -107,6 +107,7 @@ impl Sessions {
                 .filter(|_| keeps_exchanges(config, name));
             let id = config.session_ids.get(name).unwrap_or(name);
             usage.exchanges = exchanges.map(|all| SessionExchanges::new(all, id));
+            usage.sends_qos_2 = sends_qos_2(config, name);
             if usage.roles.source && !self.readers.contains_key(name) {
                 let (mut own, other) = match self.lease_state.clone() {
                     Some(lease) if config.is_exclusive(name) => (lease, Some(self.state.clone())),
@@ -214,6 +215,7 @@ pub fn session_use(config: &Config, name: &Name) -> SessionUse {
         roles: roles(config, name),
         wanted: wanted(config, name),
         exchanges: None,
+        sends_qos_2: false,
     }
 }
 

@@ -176,6 +176,8 @@ pub struct SessionUse {
     pub wanted: DesiredSubscriptions,
     /// Where the store keeps the QoS 2 exchanges, if a binding with this session delivers exactly once.
     pub exchanges: Option<bridge_core::SessionExchanges>,
+    /// Whether a binding can publish with QoS 2 to this session, also if it does not deliver exactly once.
+    pub sends_qos_2: bool,
 }
 
 /// The facts about a session, without secrets.

@@ -91,6 +91,7 @@ impl Session for SessionConfig {
     ) -> Option<Arc<dyn SessionReader>> {
         let (mut config, wanted) = (reader_config(self, usage.roles), usage.wanted.clone());
         config.exchanges.clone_from(&usage.exchanges);
+        config.sends_qos_2 = usage.sends_qos_2;
         let tuning = ReaderTuning::default();
         let reader = MqttReader::start_with_state(config, wanted, clock, tuning, permit, state);
         Some(Arc::new(reader))
@@ -128,6 +129,7 @@ impl Session for SessionConfig {
         }
         let mut config = self.clone();
         config.exchanges.clone_from(&usage.exchanges);
+        config.sends_qos_2 = usage.sends_qos_2;
         let identity = if usage.roles.source {
             WriterIdentity::PublisherClientId
         } else {

@@ -96,6 +96,8 @@ pub struct SessionConfig {
     pub save_interval: Option<Duration>,
     /// Where the store keeps the QoS 2 exchanges of this session; `None` if they end with the process.
     pub exchanges: Option<bridge_core::SessionExchanges>,
+    /// Whether a binding can publish with QoS 2, so that an earlier process may have left exchanges unfinished.
+    pub sends_qos_2: bool,
     /// The cloud service whose values are already filled into the other fields, if any.
     pub preset: Option<Preset>,
     /// The limits that the broker does not announce.
@@ -153,6 +155,7 @@ impl SessionConfig {
             restore_retained: true,
             save_interval: None,
             exchanges: None,
+            sends_qos_2: false,
             preset: None,
             limits: SessionLimits::default(),
             values_file: None,

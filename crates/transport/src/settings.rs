@@ -335,6 +335,7 @@ fn read_session(
         restore_retained: fields.restore_retained,
         save_interval: fields.save_interval,
         exchanges: None,
+        sends_qos_2: false,
         preset: fields.preset,
         limits: fields.limits,
         values_file: Some(bridge.data_dir.join("sessions").join(values_file)),

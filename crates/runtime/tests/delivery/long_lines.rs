@@ -67,6 +67,7 @@ impl LongLine {
         session(&mut config);
         let usage = SessionUse {
             exchanges: None,
+            sends_qos_2: false,
             roles: Roles {
                 source: false,
                 destination: true,

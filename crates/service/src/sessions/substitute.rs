@@ -143,6 +143,7 @@ impl Substitute {
         info!(event = "member_drain_started", %session, client_id, "{what}");
         let usage = SessionUse {
             exchanges: None,
+            sends_qos_2: false,
             roles: Roles::SOURCE,
             wanted: DesiredSubscriptions {
                 keeps_others: true,

@@ -379,10 +379,10 @@ impl<C> Client<C> {
 
     /// Call this before each message, if the broker supports QoS 2.
     ///
-    /// In a session that carries QoS 2, a message of QoS 1 must not get the packet id of an unknown exchange.
+    /// If the session `sends_qos_2`, a message of QoS 1 must not get the packet id of an unknown exchange.
     /// Mosquitto would drop the message of that exchange, which then comes again behind later ones.
-    pub fn prepare(&mut self, message: &Message, now: Duration) {
-        if message.retain || (message.qos == QoS::AtLeastOnce && self.sent_exchanges().is_some()) {
+    pub fn prepare(&mut self, message: &Message, sends_qos_2: bool, now: Duration) {
+        if message.retain || (message.qos == QoS::AtLeastOnce && sends_qos_2) {
             self.prepare_retained(now);
         }
     }

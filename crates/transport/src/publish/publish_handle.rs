@@ -334,7 +334,7 @@ impl PublishHandle {
                 let offer = next.offer.inspect(|it| shared.two_way().sending(*it));
                 let retained = offer.map(|it| (Arc::clone(&shared.two_way), Box::new(it)));
                 if self.limits.maximum_qos == QoS::ExactlyOnce {
-                    client.prepare(message, now);
+                    client.prepare(message, shared.config.sends_qos_2, now);
                 }
                 let claim = ResponseSlot::Message(next.reply, place, retained);
                 let result = match next.entry {

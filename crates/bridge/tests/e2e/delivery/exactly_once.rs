@@ -63,6 +63,21 @@ async fn i39_an_empty_data_folder_costs_no_message_of_qos_2() {
 }
 
 #[tokio::test]
+async fn i08_a_message_of_qos_1_does_not_replace_an_exchange_that_is_not_stored() {
+    let (mut env, collector) = killed_amid_ten_exchanges().await;
+    // So the destination has the only copy of the ten messages.
+    fs::remove_dir_all(env.installation.data_dir()).unwrap();
+    // A binding with this setting stores no exchanges.
+    env.replace(
+        BINDING,
+        &format!("{BINDING}        queue: {{ keep: newest }}\n"),
+    );
+    env.bridge.start_again().await;
+    env.publish([numbered("t", 10, 64).qos(1)]).await;
+    collector.until(11, TIMEOUT).await;
+}
+
+#[tokio::test]
 async fn i39_a_data_folder_from_a_backup_costs_no_message_of_qos_2() {
     let (mut env, collector) = killed_amid_ten_exchanges().await;
     let data = env.installation.data_dir();

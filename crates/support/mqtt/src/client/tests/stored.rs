@@ -95,12 +95,13 @@ fn i08_unknown_exchanges_end_before_a_message_of_qos_1_can_take_their_packet_id(
     it.talk.said();
     let resumed = codec::RawConnAck::with_session(true);
     it.talk.hears(&codec::RawPacket::ConnAck(resumed));
-    for (qos, released) in [
-        (QoS::AtMostOnce, 0),
-        (QoS::AtLeastOnce, 1_024),
-        (QoS::AtLeastOnce, 0),
+    for (qos, sends_qos_2, released) in [
+        (QoS::AtLeastOnce, false, 0),
+        (QoS::AtMostOnce, true, 0),
+        (QoS::AtLeastOnce, true, 1_024),
+        (QoS::AtLeastOnce, true, 0),
     ] {
-        it.talk.client.prepare(&message(qos, 1), it.talk.now);
+        (it.talk.client).prepare(&message(qos, 1), sends_qos_2, it.talk.now);
         assert_eq!(it.talk.said().len(), released, "{qos:?}");
     }
 }
