@@ -25,8 +25,8 @@ const MAX_TRIAL: Duration = Duration::from_millis(100);
 const MAX_PAUSE: Duration = Duration::from_millis(1_500);
 /// The rate is measured over this time. Groups stay small for as long after one silence.
 const PERIOD: Duration = Duration::from_secs(5);
-/// Groups stay small for this time after two silences in a row, or until the rate has doubled: a
-/// publisher with regular pauses looks like a full window.
+/// Groups stay small for this time after two silences in a row, or until the rate has doubled or
+/// halved: a publisher with regular pauses looks like a full window.
 const LONG_BACKOFF: Duration = Duration::from_secs(600);
 /// Messages that follow each other faster than this come from a backlog.
 const RUSH_GAP: Duration = Duration::from_micros(500);
@@ -163,7 +163,8 @@ impl SyncPacer {
         if now >= self.period.0 + PERIOD {
             let gap = now.saturating_sub(self.period.0) / self.period.1.max(1);
             (self.period, self.gap) = ((now, 0), Some(gap));
-            self.silence.take_if(|it| gap < it.gap / 2);
+            // After a burst, the usual time of a group is too short, and each pause looks like a silence.
+            (self.silence).take_if(|it| gap < it.gap / 2 || gap > it.gap * 2);
         }
     }
 
@@ -314,6 +315,19 @@ mod tests {
             let per_second = (run.syncs - at_the_start).div_ceil(SECONDS);
             assert!(per_second <= most, "{window} at {rate}/s: {run:?}");
             assert_eq!(run.backlog, 0, "{window} at {rate}/s");
+        }
+    }
+
+    #[test]
+    fn steady_traffic_shares_its_syncs_again_soon_after_a_burst() {
+        for (rate, seconds) in [(5_000, 6), (10_000, 8), (20_000, 11)] {
+            // The burst begins after 20 seconds. Without it, there are 100 messages a second.
+            let burst = |now: u64| now.saturating_sub(20_000_000).min(seconds * 1_000_000);
+            let published = |now| now / 10_000 + burst(now) * rate / 1_000_000;
+            let run = run_with(source(256, 256, 500), published);
+            // The syncs of the start and of the burst, and one for each message of 15 seconds.
+            let most = 500 + seconds * 1_000_000 / SYNC + 1_500;
+            assert!(run.syncs <= most, "{rate}/s for {seconds} s: {run:?}");
         }
     }
 
