@@ -73,8 +73,9 @@ async fn one_destination_of_40_routes_is_one_entry_on_the_first_screen_of_a_phon
     page.sees_condition("destination_down", "Connection refused")
         .await;
     browser.sees("38 queued").await;
+    browser.sees("until now: ").await;
     let text = browser.text().await;
-    // The timeline names the cause too, as soon as it has been refreshed.
+    // The timeline names the cause too.
     let present = text.lines().filter(|line| !line.contains("until now: "));
     let causes = present.filter(|line| line.contains("Connection refused"));
     assert_eq!(causes.count(), 1, "{text}");
