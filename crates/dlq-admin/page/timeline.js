@@ -40,7 +40,10 @@ export function timeline() {
 
 	function display() {
 		const joined = joinReplicas(items);
-		all.hidden = joined.length <= FIRST;
+		all.hidden = joined.length === 0;
+		// A phone shows the incidents only on request, so it needs the button also for a few.
+		all.classList.toggle('only-narrow', joined.length <= FIRST);
+		find(root, '.timeline').classList.toggle('only-wide', joined.length > 0 && !showsAll);
 		say(all, showsAll ? 'Show fewer' : `Show ${many(joined.length, 'incident')}`);
 		const shown = [...groups(showsAll ? joined : joined.slice(0, FIRST), (it) => it.text)];
 		keyed(

@@ -88,6 +88,10 @@ async fn one_destination_of_40_routes_is_one_entry_on_the_first_screen_of_a_phon
     fits_a_phone(&page).await;
     let end = "document.querySelector('.conditions').getBoundingClientRect().bottom";
     assert!(number(&page, end).await < f64::from(PHONE.1));
+    assert!(!browser.text().await.contains("until now: "));
+    let show = "//button[contains(., 'incident')]";
+    browser.find(show).await.click().await;
+    browser.sees("until now: ").await;
     assert_eq!(page.violations().await, Vec::<String>::new());
 }
 in_both_deployments!(
