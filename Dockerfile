@@ -1,7 +1,7 @@
 # The service alone: one binary, its libraries and the certificates that vouch for brokers.
 #
-#   docker build -t mqtt-bridge:0.2.0 .
-#   docker run --read-only -v ./bridge.yaml:/etc/mqtt-bridge/bridge.yaml:ro -v mqtt-bridge:/var/lib/mqtt-bridge mqtt-bridge:0.2.0
+#   docker build -t mqtt-bridge:0.3.0 .
+#   docker run --read-only -v ./bridge.yaml:/etc/mqtt-bridge/bridge.yaml:ro -v mqtt-bridge:/var/lib/mqtt-bridge mqtt-bridge:0.3.0
 
 FROM rust:1.100-slim-bookworm AS build
 # For librdkafka.

@@ -93,7 +93,7 @@ services:
     restart: unless-stopped
 
   bridge-a:
-    image: mqtt-bridge:0.2.0
+    image: mqtt-bridge:0.3.0
     build: .
     # The hostname becomes a part of the client ids (`client_id_suffix: hostname`). It is set here so that it stays
     # the same when the container is created again. A persistent session needs that.
@@ -129,7 +129,7 @@ services:
 
   # The same as bridge-a, except for the name, the volume and the ports.
   bridge-b:
-    image: mqtt-bridge:0.2.0
+    image: mqtt-bridge:0.3.0
     # The same image. Without this line, Compose would look for it in a registry.
     build: .
     hostname: bridge-b

@@ -12,7 +12,7 @@ config: ""
 # Without `store.postgres`, read "Scale down" in docs/src/kubernetes.md before you lower the number.
 replicas: 1
 
-image: mqtt-bridge:0.2.0
+image: mqtt-bridge:0.3.0
 # For example [{ name: registry }].
 imagePullSecrets: []
 imagePullPolicy: ""
