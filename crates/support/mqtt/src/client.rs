@@ -12,7 +12,9 @@ use bridge_core::{Message, QoS, ReasonCode, Subscription};
 use foldhash::quality::RandomState;
 
 use self::stored::StoredExchanges;
-use crate::inbound::{AckDecision, AckScope, AckTicket, ArrivalKind, InboundPublish, InboundState};
+use crate::inbound::{
+    AckDecision, AckScope, AckTicket, ArrivalKind, InboundPublish, InboundState, TopicDigest,
+};
 use crate::keep_alive::{KeepAlive, KeepAliveStatus, PingDeadline};
 use crate::outbound::{Exchange, ExchangeStage, InterruptedExchange, OutboundState, RetainedValue};
 use crate::output::OutputBuffer;
@@ -742,11 +744,13 @@ impl<C> Client<C> {
         if qos == QoS::AtMostOnce {
             return ClientEvent::Message(publish, None);
         }
-        let retained = publish.content.as_ref().ok();
-        let retained = retained.filter(|message| message.retain);
-        let retained = retained.map(|message| self.digests.hash_one(&message.topic));
+        let repeated = publish.content.as_ref().ok().filter(|_| dup);
+        let topic = repeated.map(|message| TopicDigest {
+            digest: self.digests.hash_one(&message.topic),
+            is_retained: message.retain,
+        });
         if qos == QoS::ExactlyOnce && self.releasing.contains(&packet_id) {
-            if dup && !self.inbound.is_overtaken(retained) {
+            if dup && !self.inbound.is_overtaken(topic, qos) {
                 // The broker has not read our PUBREC.
                 self.acknowledge(AckKind::PubRec, packet_id, ReasonCode::SUCCESS, now);
                 return ClientEvent::Duplicate;
@@ -762,10 +766,11 @@ impl<C> Client<C> {
             qos,
             dup,
             content,
-            retained,
+            topic,
         };
         match self.inbound.arrived(incoming) {
             ArrivalKind::New(ticket) => {
+                let retained = topic.filter(|it| it.is_retained).map(|it| it.digest);
                 self.stored.arrived(&publish, retained);
                 ClientEvent::Message(publish, Some(ticket))
             }

@@ -25,11 +25,13 @@
 //! packet ids in turn, a new message cannot have this id as long as more other ids come first than
 //! can be in flight. The message is only recognised if both conditions hold.
 //!
-//! A message that is not recognised is handed out again. Then all later retained messages of its
-//! topic must be handed out again too: otherwise the destination would keep the older message as
-//! the retained message of the topic.
+//! A message that is not recognised is handed out again. Then the later messages of its topic must
+//! be handed out again too, or the destination would end with the older one. The retain flag does not
+//! say whether that matters: the message may be a bundle of retained messages, or its binding may
+//! retain it or update a row with it. Only QoS 2 has to arrive once (I39), so a message of QoS 2
+//! follows an older one only if both are retained.
 
-use std::collections::{HashSet, VecDeque};
+use std::collections::{HashMap, VecDeque};
 
 use bridge_core::QoS;
 
@@ -37,6 +39,9 @@ use bridge_core::QoS;
 /// messages that were sent but never arrived. If a broker sends more than it may, many such
 /// messages fit into the buffers between the two programs.
 const MAX_ID_DISTANCE: u16 = 4096;
+
+/// A broker has at most one message to repeat for each packet id.
+const MAX_REPEATS: usize = u16::MAX as usize;
 
 /// A QoS 1 or 2 message that has just arrived.
 #[derive(Debug, Clone, Copy)]
@@ -47,8 +52,15 @@ pub(crate) struct InboundPublish {
     pub(crate) dup: bool,
     /// A digest of the parts that make two messages equal.
     pub(crate) content: u64,
-    /// A digest of the topic if the message is retained.
-    pub(crate) retained: Option<u64>,
+    /// Only needed for a message with `dup`.
+    pub(crate) topic: Option<TopicDigest>,
+}
+
+/// A digest of the topic of a message, and its retain flag.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct TopicDigest {
+    pub(crate) digest: u64,
+    pub(crate) is_retained: bool,
 }
 
 /// What to do with a message that has arrived.
@@ -124,8 +136,9 @@ pub(crate) struct InboundState {
     catching_up: bool,
     /// The number with which the latest repeated message first arrived.
     latest: u64,
-    /// Topics with a retained message that was handed out again on this connection.
-    repeated: HashSet<u64>,
+    /// The topics of the messages that were handed out again on this connection, and whether one of
+    /// these messages was retained.
+    repeated: HashMap<u64, bool>,
     ids: PacketIdTracker,
 }
 
@@ -183,7 +196,7 @@ impl InboundState {
             awaited: 0,
             catching_up: false,
             latest: 0,
-            repeated: HashSet::new(),
+            repeated: HashMap::new(),
             ids: PacketIdTracker {
                 newest: 0,
                 rising_for: 0,
@@ -245,7 +258,7 @@ impl InboundState {
             qos,
             dup,
             content,
-            retained,
+            topic,
         } = incoming;
         let number = self.next();
         let mut known_before = false;
@@ -258,7 +271,7 @@ impl InboundState {
             } else {
                 let same = dup && known.content == content;
                 let recognised =
-                    same && !self.is_overtaken(retained) && self.is_duplicate(packet_id, known);
+                    same && !self.is_overtaken(topic, qos) && self.is_duplicate(packet_id, known);
                 self.awaited = self.awaited.saturating_sub(usize::from(open));
                 if recognised {
                     self.latest = known.first;
@@ -278,7 +291,9 @@ impl InboundState {
             }
         }
         // Also if we have forgotten the message: after two restarts, Mosquitto repeats released ones.
-        self.repeated.extend(retained.filter(|_| dup));
+        if let Some(topic) = topic.filter(|_| dup && self.repeated.len() < MAX_REPEATS) {
+            *self.repeated.entry(topic.digest).or_default() |= topic.is_retained;
+        }
         self.catching_up &= known_before;
         if !known_before {
             self.ids.newest(packet_id);
@@ -372,9 +387,15 @@ impl InboundState {
         self.front..self.next()
     }
 
-    /// Whether an older retained message of this topic was handed out again on this connection.
-    pub(crate) fn is_overtaken(&self, retained: Option<u64>) -> bool {
-        retained.is_some_and(|topic| self.repeated.contains(&topic))
+    /// Whether a message has to follow an older one of its topic, which was handed out again on this
+    /// connection.
+    pub(crate) fn is_overtaken(&self, topic: Option<TopicDigest>, qos: QoS) -> bool {
+        topic.is_some_and(|topic| {
+            let older = self.repeated.get(&topic.digest);
+            older.is_some_and(|&is_retained| {
+                qos != QoS::ExactlyOnce || (is_retained && topic.is_retained)
+            })
+        })
     }
 
     /// Whether a repeated message of an earlier connection is recognised, so that it need not be

@@ -280,6 +280,34 @@ fn i08_a_retained_message_that_comes_again_does_not_stay_the_last_one_of_its_top
     }
 }
 
+/// The message may be a bundle, or its binding may retain it.
+#[test]
+fn i08_a_message_without_the_retain_flag_does_not_stay_the_last_one_of_its_topic_either() {
+    let elsewhere = codec::RawPublish::new("other", "2").qos(1).id(2);
+    for (newer, follows) in [
+        (publish(1, 2), true),
+        (publish(1, 2).retained(), true),
+        (elsewhere, false),
+        // These arrive exactly once.
+        (publish(2, 2), false),
+        (publish(2, 2).retained(), false),
+    ] {
+        let mut talk = ClientHarness::new(Protocol::V5);
+        let older = talk.matches(publish(1, 1));
+        talk.settles(older);
+        talk.matches(newer.clone());
+        talk.resume();
+        let again = |publish| codec::RawPublish {
+            dup: true,
+            ..publish
+        };
+        talk.matches(again(publish(1, 1)));
+        let event = talk.receives(again(newer.clone()));
+        let is_handed_out = matches!(event, ClientEvent::Message(..));
+        assert_eq!(is_handed_out, follows, "{newer:?}");
+    }
+}
+
 #[test]
 fn i08_a_released_value_that_comes_again_does_not_stay_the_last_one_of_its_topic() {
     let mut talk = ClientHarness::new(Protocol::V5);

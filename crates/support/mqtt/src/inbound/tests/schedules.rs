@@ -241,7 +241,7 @@ impl InboundSchedule {
             qos,
             dup,
             content,
-            retained: None,
+            topic: None,
         });
         match arrival {
             ArrivalKind::New(ticket) => {
