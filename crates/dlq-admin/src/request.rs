@@ -12,11 +12,11 @@ use bridge_core::escape::escape_json;
 use bridge_core::quantity::InvalidTimeSpec;
 use bridge_core::quantity::{TimeSpec, parse_duration};
 use bridge_core::{InvalidName, InvalidStep, Name, Timestamp};
-use http_body_util::{BodyExt as _, LengthLimitError, Limited};
+use http_body_util::BodyExt as _;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::error::Category;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout_at};
 
 use crate::auth::Principal;
 use crate::listener::{Peer, ShutdownToken};
@@ -25,23 +25,20 @@ use crate::types::MAX_WAIT_SECONDS;
 
 /// The largest body of most calls. 10,000 ids fit into it.
 pub(crate) const BODY: usize = 1 << 20;
-/// How long the body of a request may take.
+/// How long each [`BODY_PART`] of a body may take. The whole body has no deadline: a large one needs
+/// minutes on a slow line, and a busy bridge reads it slowly.
 const BODY_TIMEOUT: Duration = Duration::from_secs(15);
+/// A client has to send at least 35 kbit/s, so it cannot keep its turn by sending single bytes.
+const BODY_PART: usize = 64 << 10;
 
 /// The whole body, of at most `limit` bytes.
 pub(crate) async fn body(request: Request, limit: usize) -> Result<bytes::Bytes, Problem> {
-    let too_large = || {
-        Problem::new(
-            ProblemKind::TooLarge,
-            format!("at most {limit} bytes are allowed"),
-        )
-    };
     // If the client announces a body that is too large, it gets its answer before it sends the
     // body.
     let announced = request.headers().get(header::CONTENT_LENGTH);
     let announced = announced.and_then(|value| value.to_str().ok()?.parse::<u64>().ok());
     if announced.is_some_and(|length| length > limit as u64) {
-        return Err(too_large());
+        return Err(too_large(limit));
     }
     let stops = request.extensions().get::<ShutdownToken>().cloned();
     let stopped = async {
@@ -50,25 +47,40 @@ pub(crate) async fn body(request: Request, limit: usize) -> Result<bytes::Bytes,
             None => std::future::pending().await,
         }
     };
-    let body = Limited::new(request.into_body(), limit).collect();
-    let body = tokio::select! {
+    tokio::select! {
         biased;
-        body = timeout(BODY_TIMEOUT, body) => body,
+        body = collect(request.into_body(), limit) => body,
         // A stop does not wait for the rest of the body.
-        () = stopped => return Err(Problem::stopping()),
-    };
-    match body {
-        Ok(Ok(collected)) => Ok(collected.to_bytes()),
-        Ok(Err(error)) if error.is::<LengthLimitError>() => Err(too_large()),
-        Ok(Err(_)) => Err(Problem::new(
-            ProblemKind::MalformedJson,
-            "the body is not complete",
-        )),
-        Err(_) => Err(Problem::new(
-            ProblemKind::TooSlow,
-            format!("the body must arrive within {BODY_TIMEOUT:?}"),
-        )),
+        () = stopped => Err(Problem::stopping()),
     }
+}
+
+/// Reads `body` to its end, as long as it makes progress.
+async fn collect(mut body: Body, limit: usize) -> Result<bytes::Bytes, Problem> {
+    let too_slow = |_| {
+        let kib = BODY_PART >> 10;
+        let detail = format!("each {kib} KiB of the body must arrive within {BODY_TIMEOUT:?}");
+        Problem::new(ProblemKind::TooSlow, detail)
+    };
+    let incomplete = |_| Problem::new(ProblemKind::MalformedJson, "the body is not complete");
+    let (mut bytes, mut deadline) = (Vec::new(), Instant::now() + BODY_TIMEOUT);
+    while let Some(frame) = timeout_at(deadline, body.frame()).await.map_err(too_slow)? {
+        let data = frame.map_err(incomplete)?.into_data().unwrap_or_default();
+        let length = bytes.len() + data.len();
+        if length > limit {
+            return Err(too_large(limit));
+        }
+        if length / BODY_PART > bytes.len() / BODY_PART {
+            deadline = Instant::now() + BODY_TIMEOUT;
+        }
+        bytes.extend_from_slice(&data);
+    }
+    Ok(bytes.into())
+}
+
+fn too_large(limit: usize) -> Problem {
+    let detail = format!("at most {limit} bytes are allowed");
+    Problem::new(ProblemKind::TooLarge, detail)
 }
 
 /// Parses the body as JSON.
@@ -348,7 +360,28 @@ impl<T: Serialize> IntoResponse for Json<T> {
 
 #[cfg(test)]
 mod tests {
+    use futures_util::{StreamExt as _, stream};
+
     use super::*;
+
+    /// The HTTP status for a body that arrives with `bytes` in each second.
+    async fn status_of_upload(bytes: usize, seconds: usize) -> StatusCode {
+        let chunks = stream::repeat(vec![b' '; bytes]).take(seconds);
+        let chunks = chunks.then(async |chunk| {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            Ok::<_, !>(chunk)
+        });
+        let answer = body(Request::new(Body::from_stream(chunks)), BODY).await;
+        answer.into_response().status()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_body_may_take_minutes_while_it_makes_progress() {
+        // 64 kbit/s.
+        assert_eq!(status_of_upload(8_000, 130).await, 200);
+        assert_eq!(status_of_upload(8_000, 140).await, 413);
+        assert_eq!(status_of_upload(1, 130).await, 408);
+    }
 
     #[test]
     fn a_query_is_taken_whole_or_refused() {
