@@ -1,15 +1,21 @@
 //! Importing dead letters that this bridge or another one has exported.
 
-use std::collections::VecDeque;
+use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
+use std::time::Duration;
 
-use bridge_core::{BindingKey, DeadLetterInfo, MessageId, RedriveOrigin, StoredMessage};
+use bridge_core::{
+    BindingKey, DeadLetterInfo, MessageId, RedriveOrigin, StoreError, StoredMessage,
+};
 use bridge_runtime::operator::InjectError;
 use bridge_runtime::operator::{WatchReceiver, WatchResult};
 use tokio::sync::{OwnedMutexGuard, Semaphore};
 
 use crate::recent::RecentMap;
-use crate::{Control, ControlError, ControlShared, EntryId, EntryOutcome, MAX_PER_CALL};
+use crate::scan::{DeadLetterScan, ReadOrder};
+use crate::{
+    Control, ControlError, ControlShared, DeadLetterFilter, EntryId, EntryOutcome, MAX_PER_CALL,
+};
 
 /// How many imports, and how many bytes of them, the store handles at a time. Later ones follow
 /// when earlier ones are on disk.
@@ -61,15 +67,16 @@ impl Importer {
     /// Stores dead letters that this bridge or another one has exported. Keeps the given order, and
     /// returns the result of each. One call takes at most [`MAX_PER_CALL`].
     ///
-    /// An import that has begun is finished, also when the future is dropped. Repeating the same
-    /// call then changes nothing, unless the bridge was restarted in between. A stop ends the
-    /// import: the remaining dead letters are not stored.
+    /// A dead letter that its binding already has is left out, so a call can be repeated. An import that
+    /// has begun is finished, also when the future is dropped. A stop ends the import: the remaining dead
+    /// letters are not stored.
     ///
     /// # Errors
     ///
     /// A failure of a single dead letter is part of its result. The whole call fails with:
     ///
     /// - [`ControlError::Stopping`] if the bridge is stopping.
+    /// - [`ControlError::Store`] if the present dead letters cannot be read.
     /// - [`ControlError::TooMany`] if the call names more than [`MAX_PER_CALL`] entries.
     /// - [`ControlError::Busy`] if other running calls have selected too many entries.
     /// - [`ControlError::Failed`] if the task of the call panics.
@@ -81,6 +88,7 @@ impl Importer {
         let work = shared.clone();
         work.detached(all.len(), async move {
             let mut pipeline = ImportPipeline {
+                present: present(&shared, &all).await?,
                 shared,
                 imports: self.imports,
                 permits: Arc::new(Semaphore::new(MAX_PER_CALL)),
@@ -99,10 +107,50 @@ impl Importer {
     }
 }
 
+/// Finds the dead letters of `all` that their bindings have: the exported ones themselves, or those that an
+/// earlier import has made of them. An import keeps the time of the last refusal, so only the dead letters of
+/// those times are read.
+async fn present(
+    shared: &Arc<ControlShared>,
+    all: &[DeadLetterImport],
+) -> Result<HashMap<ImportKey, EntryId>, StoreError> {
+    let refusals = all.iter().map(|it| it.info.last_refusal);
+    let filter = DeadLetterFilter {
+        since: refusals.clone().min(),
+        until: refusals.max().map(|it| it.after(Duration::from_millis(1))),
+        ..DeadLetterFilter::default()
+    };
+    let mut bindings = shared.bindings(&filter).await?;
+    bindings.retain(|binding| all.iter().any(|it| it.binding == *binding));
+    let wanted: HashMap<_, _> = (all.iter())
+        .map(|it| ((it.binding.clone(), it.stored.id), &it.stored.message))
+        .collect();
+    let mut scan = DeadLetterScan::new(ReadOrder::OldestFirst, bindings, filter);
+    let mut present = HashMap::new();
+    while let Some(found) = scan.next(shared).await? {
+        let Ok(Some(letter)) = found.letter else {
+            continue;
+        };
+        let (stored, message) = (&letter.stored, &letter.stored.message);
+        for id in [stored.id].into_iter().chain(stored.cause.map(|it| it.id)) {
+            let origin = (letter.id.binding.clone(), id);
+            // An operator may have corrected the line.
+            let exported = wanted.get(&origin);
+            if exported.is_some_and(|it| it.topic == message.topic && it.payload == message.payload)
+            {
+                present.insert(origin, letter.id.clone());
+            }
+        }
+    }
+    Ok(present)
+}
+
 /// Sends several imports to the store at a time, so that one sync of the disk serves many of them.
 /// Imports and outcomes keep the given order.
 struct ImportPipeline {
     shared: Arc<ControlShared>,
+    /// The result of [`present`].
+    present: HashMap<ImportKey, EntryId>,
     imports: OwnedMutexGuard<RecentImports>,
     /// One permit for each import that has not settled.
     permits: Arc<Semaphore>,
@@ -164,6 +212,9 @@ impl ImportPipeline {
         info: &DeadLetterInfo,
     ) -> Result<WatchReceiver, EntryOutcome> {
         let shared = &self.shared;
+        if let Some(present) = self.present.get(origin) {
+            return Err(EntryOutcome::AlreadyImported(present.clone()));
+        }
         if let Some(made) = self.imports.get(origin) {
             // A deleted dead letter may be imported again. A redriven one still exists as a
             // message.

@@ -36,8 +36,8 @@ pub enum EntryOutcome {
     /// The message is a dead letter now. It has a new id, and names the exported message as its
     /// cause.
     Imported(EntryId),
-    /// This process has already imported the same message at the same binding, and nobody has
-    /// deleted it since. Nothing was changed.
+    /// The binding already has this dead letter, or this process has imported and then redriven it.
+    /// Nothing was changed.
     AlreadyImported(EntryId),
     /// The message was waiting, and is a dead letter now.
     GivenUp,

@@ -30,6 +30,42 @@ async fn exported(control: &Control, filter: &DeadLetterFilter) -> Vec<DeadLette
     imports
 }
 
+/// Like the dead letters of this bridge, but with other ids.
+async fn of_another_bridge(control: &Control) -> Vec<DeadLetterImport> {
+    let mut imports = exported(control, &DeadLetterFilter::default()).await;
+    for import in &mut imports {
+        let id = import.stored.id.to_string().replacen('0', "1", 1);
+        import.stored.id = id.parse().unwrap();
+    }
+    imports
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_dead_letter_that_its_binding_has_is_not_imported_again_also_after_a_restart() {
+    let fixture = refused(3).await;
+    let control = fixture.control();
+    let mut imports = exported(&control, &DeadLetterFilter::default()).await;
+    imports.extend(of_another_bridge(&control).await);
+    imports[2].stored.message.payload = "corrected".into();
+    let import = async |control: Control| {
+        let outcomes = control.importer().unwrap().import(imports.clone()).await;
+        let is_new = |it| matches!(it, EntryOutcome::Imported(_));
+        Vec::from_iter(outcomes.unwrap().into_iter().map(is_new))
+    };
+    assert_eq!(
+        import(control).await,
+        [false, false, true, true, true, true]
+    );
+
+    let Fixture { runtime, data, .. } = fixture.inner;
+    runtime.shutdown(Duration::from_secs(20)).await.unwrap();
+    drop(fixture.inner.store);
+    let setup = Setup::new(DeliveryMode::StoreAndForward);
+    let fixture = setup.data(data).start_controlled();
+    assert_eq!(import(fixture.control()).await, [false; 6]);
+    assert_eq!(fixture.waiting(0), (0, 0, 7));
+}
+
 #[tokio::test(start_paused = true)]
 async fn an_export_can_be_imported_and_a_second_import_changes_nothing() {
     let fixture = refused(20).await;
@@ -81,8 +117,7 @@ async fn an_export_can_be_imported_and_a_second_import_changes_nothing() {
 async fn a_deleted_entry_can_be_imported_again_but_a_redriven_one_cannot() {
     let fixture = refused(2).await;
     let control = fixture.control();
-    let filter = DeadLetterFilter::default();
-    let imports = exported(&control, &filter).await;
+    let imports = of_another_bridge(&control).await;
     let import = async || {
         let mut ids = Vec::new();
         let mut words = Vec::new();
@@ -116,8 +151,7 @@ async fn a_deleted_entry_can_be_imported_again_but_a_redriven_one_cannot() {
 async fn an_import_that_a_stop_ends_says_of_each_line_whether_it_was_kept() {
     let fixture = refused(400).await;
     let control = fixture.control();
-    let filter = DeadLetterFilter::default();
-    let imports = exported(&control, &filter).await;
+    let imports = of_another_bridge(&control).await;
     fixture.store.answer(false);
     let before = fixture.store.puts();
     let importing = tokio::spawn(control.importer().unwrap().import(imports));
@@ -152,7 +186,7 @@ async fn a_stop_waits_for_calls_no_longer_than_for_messages() {
     const DRAIN: Duration = Duration::from_secs(1);
     let fixture = refused(1).await;
     let control = fixture.control();
-    let imports = exported(&control, &DeadLetterFilter::default()).await;
+    let imports = of_another_bridge(&control).await;
     fixture.store.answer(false);
     let before = fixture.store.puts();
     let importing = tokio::spawn(control.importer().unwrap().import(imports));
@@ -182,7 +216,7 @@ async fn a_stop_waits_for_calls_no_longer_than_for_messages() {
 async fn i23_a_call_that_the_disk_has_not_answered_at_a_stop_is_reported_as_unanswered() {
     let fixture = refused(2).await;
     let control = fixture.control();
-    let imports = exported(&control, &DeadLetterFilter::default()).await;
+    let imports = of_another_bridge(&control).await;
     let page = control.list(&DeadLetterFilter::default(), 2, None).await;
     let entries = page.unwrap().entries;
     assert_eq!((imports.len(), entries.len()), (2, 2));
@@ -212,7 +246,7 @@ async fn i23_a_call_that_the_disk_has_not_answered_at_a_stop_is_reported_as_unan
 async fn only_one_import_runs_at_a_time_even_if_its_caller_has_gone() {
     let fixture = refused(1).await;
     let control = fixture.control();
-    let imports = exported(&control, &DeadLetterFilter::default()).await;
+    let imports = of_another_bridge(&control).await;
     let importer = control.importer().unwrap();
     let another = || control.importer().err();
     assert_eq!(another(), Some(ControlError::ImportInProgress));
@@ -233,7 +267,7 @@ async fn only_one_import_runs_at_a_time_even_if_its_caller_has_gone() {
 async fn imported_entries_share_their_syncs_and_keep_their_order() {
     let fixture = refused(100).await;
     let control = fixture.control();
-    let mut imports = exported(&control, &DeadLetterFilter::default()).await;
+    let mut imports = of_another_bridge(&control).await;
     // The same message again, before the result of the first import is known.
     imports.push(imports[0].clone());
     fixture.store.answer(false);
@@ -261,7 +295,7 @@ async fn an_import_waits_for_a_store_that_fails_and_goes_on_in_order() {
     let fixture = refused(20).await;
     let control = fixture.control();
     let filter = DeadLetterFilter::default();
-    let imports = exported(&control, &filter).await;
+    let imports = of_another_bridge(&control).await;
     fixture.store.fail(true);
     let importing = tokio::spawn(control.importer().unwrap().import(imports));
     let failures = || fixture.metric("store_failures_total", 0, None);

@@ -124,13 +124,13 @@ async fn i23_an_import_reports_the_placeholder_of_an_unreadable_entry_and_stores
         .iter()
         .map(|result| (result["line"].as_u64(), result["outcome"].as_str()))
         .collect();
-    let expected = ["unreadable", "imported", "unreadable", "imported"];
+    let expected = ["unreadable", "already_imported", "unreadable", "imported"];
     let expected: Vec<_> = (1..).map(Some).zip(expected.map(Some)).collect();
     assert_eq!(outcomes, expected);
     let readable = lost.replace("true", "false");
     let response = fixture.send("POST", IMPORT, &LINES, &readable).await;
     problem(&response, 422, "invalid");
-    assert_eq!(listed(&fixture, "").await.len(), 3);
+    assert_eq!(listed(&fixture, "").await.len(), 2);
     fixture.stop().await;
 }
 
