@@ -750,7 +750,7 @@ impl<C> Client<C> {
             is_retained: message.retain,
         });
         if qos == QoS::ExactlyOnce && self.releasing.contains(&packet_id) {
-            if dup && !self.inbound.is_overtaken(topic, qos) {
+            if dup && !self.inbound.is_retained_overtaken(topic) {
                 // The broker has not read our PUBREC.
                 self.acknowledge(AckKind::PubRec, packet_id, ReasonCode::SUCCESS, now);
                 return ClientEvent::Duplicate;

@@ -28,10 +28,10 @@
 //! A message that is not recognised is handed out again. Then the later messages of its topic must
 //! be handed out again too, or the destination would end with the older one. The retain flag does not
 //! say whether that matters: the message may be a bundle of retained messages, or its binding may
-//! retain it or update a row with it. Only QoS 2 has to arrive once (I39), so a message of QoS 2
-//! follows an older one only if both are retained.
+//! retain it or update a row with it. A message of QoS 2 has to arrive once (I39), so it is handed
+//! out again only if both messages are retained.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 
 use bridge_core::QoS;
 
@@ -52,7 +52,7 @@ pub(crate) struct InboundPublish {
     pub(crate) dup: bool,
     /// A digest of the parts that make two messages equal.
     pub(crate) content: u64,
-    /// Only needed for a message with `dup`.
+    /// `None` without `dup`, or if the message is invalid.
     pub(crate) topic: Option<TopicDigest>,
 }
 
@@ -136,9 +136,11 @@ pub(crate) struct InboundState {
     catching_up: bool,
     /// The number with which the latest repeated message first arrived.
     latest: u64,
-    /// The topics of the messages that were handed out again on this connection, and whether one of
-    /// these messages was retained.
-    repeated: HashMap<u64, bool>,
+    /// The topics of the messages that were handed out again, each with the `connection_start` of
+    /// that time. They outlast a connection that ends before the broker has repeated everything.
+    repeated: HashMap<u64, u64>,
+    /// Topics with a retained message that was handed out again on this connection.
+    repeated_retained: HashSet<u64>,
     ids: PacketIdTracker,
 }
 
@@ -197,6 +199,7 @@ impl InboundState {
             catching_up: false,
             latest: 0,
             repeated: HashMap::new(),
+            repeated_retained: HashSet::new(),
             ids: PacketIdTracker {
                 newest: 0,
                 rising_for: 0,
@@ -213,12 +216,13 @@ impl InboundState {
         if !resumed {
             self.tracked = TrackedMessages::default();
             self.ids.rising_for = 0;
+            self.repeated.clear();
         }
         let open = |known: &&TrackedMessage| known.state != AckState::Acknowledged;
         self.awaited = self.tracked.values().filter(open).count();
         self.catching_up = true;
         self.latest = 0;
-        self.repeated.clear();
+        self.repeated_retained.clear();
     }
 
     /// The connection has ended: no acknowledgement is due until the next one begins.
@@ -230,6 +234,7 @@ impl InboundState {
             for slot in &mut self.tracked.0 {
                 slot.take_if(|known| known.last < self.connection_start);
             }
+            self.repeated.clear();
         }
         for slot in self.queue.drain(..) {
             if let Some(known) = self.tracked.slot(slot.packet_id) {
@@ -270,8 +275,13 @@ impl InboundState {
                 }
             } else {
                 let same = dup && known.content == content;
-                let recognised =
-                    same && !self.is_overtaken(topic, qos) && self.is_duplicate(packet_id, known);
+                let is_overtaken = if qos == QoS::ExactlyOnce {
+                    self.is_retained_overtaken(topic)
+                } else {
+                    let repeated_in = topic.and_then(|it| self.repeated.get(&it.digest));
+                    repeated_in.is_some_and(|start| known.last < *start)
+                };
+                let recognised = same && !is_overtaken && self.is_duplicate(packet_id, known);
                 self.awaited = self.awaited.saturating_sub(usize::from(open));
                 if recognised {
                     self.latest = known.first;
@@ -292,7 +302,8 @@ impl InboundState {
         }
         // Also if we have forgotten the message: after two restarts, Mosquitto repeats released ones.
         if let Some(topic) = topic.filter(|_| dup && self.repeated.len() < MAX_REPEATS) {
-            *self.repeated.entry(topic.digest).or_default() |= topic.is_retained;
+            self.repeated.insert(topic.digest, self.connection_start);
+            (self.repeated_retained).extend(topic.is_retained.then_some(topic.digest));
         }
         self.catching_up &= known_before;
         if !known_before {
@@ -387,15 +398,10 @@ impl InboundState {
         self.front..self.next()
     }
 
-    /// Whether a message has to follow an older one of its topic, which was handed out again on this
-    /// connection.
-    pub(crate) fn is_overtaken(&self, topic: Option<TopicDigest>, qos: QoS) -> bool {
-        topic.is_some_and(|topic| {
-            let older = self.repeated.get(&topic.digest);
-            older.is_some_and(|&is_retained| {
-                qos != QoS::ExactlyOnce || (is_retained && topic.is_retained)
-            })
-        })
+    /// Whether a message is retained, and an older retained message of its topic was handed out again
+    /// on this connection.
+    pub(crate) fn is_retained_overtaken(&self, topic: Option<TopicDigest>) -> bool {
+        topic.is_some_and(|it| it.is_retained && self.repeated_retained.contains(&it.digest))
     }
 
     /// Whether a repeated message of an earlier connection is recognised, so that it need not be

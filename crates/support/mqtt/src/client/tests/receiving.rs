@@ -8,6 +8,11 @@ fn publish(qos: u8, id: u16) -> codec::RawPublish {
     codec::RawPublish::new("t", id.to_string()).qos(qos).id(id)
 }
 
+fn again(mut publish: codec::RawPublish) -> codec::RawPublish {
+    publish.dup = true;
+    publish
+}
+
 impl ClientHarness {
     fn receives(&mut self, publish: codec::RawPublish) -> ClientEvent<u32> {
         self.hears(&codec::RawPacket::Publish(publish))
@@ -297,14 +302,34 @@ fn i08_a_message_without_the_retain_flag_does_not_stay_the_last_one_of_its_topic
         talk.settles(older);
         talk.matches(newer.clone());
         talk.resume();
-        let again = |publish| codec::RawPublish {
-            dup: true,
-            ..publish
-        };
         talk.matches(again(publish(1, 1)));
         let event = talk.receives(again(newer.clone()));
         let is_handed_out = matches!(event, ClientEvent::Message(..));
         assert_eq!(is_handed_out, follows, "{newer:?}");
+    }
+}
+
+#[test]
+fn i08_a_newer_message_follows_a_repeated_one_once_also_after_further_cuts() {
+    for has_read_the_acknowledgement in [false, true] {
+        let mut talk = ClientHarness::new(Protocol::V5);
+        let older = talk.matches(publish(1, 1));
+        talk.settles(older);
+        talk.matches(publish(1, 2));
+        talk.resume();
+        let older = talk.matches(again(publish(1, 1)));
+        if has_read_the_acknowledgement {
+            talk.settles(older);
+        }
+        for is_handed_out in [true, false] {
+            talk.resume();
+            if !has_read_the_acknowledgement {
+                let event = talk.receives(again(publish(1, 1)));
+                assert!(matches!(event, ClientEvent::Duplicate), "{event:?}");
+            }
+            let event = talk.receives(again(publish(1, 2)));
+            assert_eq!(matches!(event, ClientEvent::Message(..)), is_handed_out);
+        }
     }
 }
 
