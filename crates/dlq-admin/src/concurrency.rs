@@ -32,7 +32,7 @@ const SENDING_KIB: u32 = 8 << 10;
 /// Each export of dead letters has some of them in memory.
 const EXPORTS_AT_ONCE: usize = 4;
 /// A body up to this size costs no more than the buffers of its connection.
-const SMALL_BYTES: usize = 16 << 10;
+pub(crate) const SMALL_BYTES: usize = 16 << 10;
 
 /// The turns of all clients.
 #[derive(Debug)]

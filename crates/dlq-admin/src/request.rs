@@ -25,8 +25,8 @@ use crate::types::MAX_WAIT_SECONDS;
 
 /// The largest body of most calls. 10,000 ids fit into it.
 pub(crate) const BODY: usize = 1 << 20;
-/// How long each [`BODY_PART`] of a body may take. The whole body has no deadline: a large one needs
-/// minutes on a slow line, and a busy bridge reads it slowly.
+/// How long each [`BODY_PART`] of a body may take. A large body needs longer on a slow line or in a
+/// busy bridge, so only the timeout of the call limits the whole body.
 const BODY_TIMEOUT: Duration = Duration::from_secs(15);
 /// A client has to send at least 35 kbit/s, so it cannot keep its turn by sending single bytes.
 const BODY_PART: usize = 64 << 10;
@@ -85,13 +85,21 @@ fn too_large(limit: usize) -> Problem {
 
 /// Parses the body as JSON.
 pub(crate) async fn json<T: DeserializeOwned>(request: Request) -> Result<T, Problem> {
+    json_within(request, BODY).await
+}
+
+/// Parses a body of at most `limit` bytes as JSON.
+pub(crate) async fn json_within<T: DeserializeOwned>(
+    request: Request,
+    limit: usize,
+) -> Result<T, Problem> {
     if !is_media(request.headers(), "application/json") {
         return Err(Problem::new(
             ProblemKind::NotJson,
             "send JSON, with `Content-Type: application/json`",
         ));
     }
-    parse(&body(request, BODY).await?)
+    parse(&body(request, limit).await?)
 }
 
 /// Parses bytes as JSON.
@@ -376,11 +384,11 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_body_may_take_minutes_while_it_makes_progress() {
+    async fn a_slow_body_is_read_as_long_as_it_makes_progress() {
         // 64 kbit/s.
-        assert_eq!(status_of_upload(8_000, 130).await, 200);
-        assert_eq!(status_of_upload(8_000, 140).await, 413);
-        assert_eq!(status_of_upload(1, 130).await, 408);
+        assert_eq!(status_of_upload(8_000, 100).await, 200);
+        assert_eq!(status_of_upload(16_000, 100).await, 413);
+        assert_eq!(status_of_upload(1, 100).await, 408);
     }
 
     #[test]

@@ -11,6 +11,7 @@ use utoipa::ToSchema;
 
 use crate::app::AppState;
 use crate::auth::{AccessRole, Principal};
+use crate::concurrency::SMALL_BYTES;
 use crate::listener::Peer;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{self, Json, Query};
@@ -92,7 +93,8 @@ pub(crate) async fn open(
 ) -> Result<Response, Problem> {
     query.end()?;
     let headers = request.headers().clone();
-    let login: Result<LoginRequest, Problem> = request::json(request).await;
+    // Anybody can send this request, and it takes no turn.
+    let login: Result<LoginRequest, Problem> = request::json_within(request, SMALL_BYTES).await;
     // The message of the parser could contain a part of the token.
     let login = login.map_err(|problem| {
         problem.with_detail_of(

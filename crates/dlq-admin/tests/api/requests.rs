@@ -68,7 +68,7 @@ async fn i25_an_invalid_request_is_refused_with_the_reason() {
         (&broken["line"], &broken["column"]),
         (&2.into(), &12.into())
     );
-    let large = format!("{{\"token\": \"{}\"}}", "x".repeat(2 << 20));
+    let large = format!("{{\"token\": \"{}\"}}", "x".repeat(16 << 10));
     problem(&fixture.post(session, &large).await, 413, "too-large");
     fixture.stop().await;
 }
