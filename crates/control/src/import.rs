@@ -76,7 +76,7 @@ impl Importer {
     /// A failure of a single dead letter is part of its result. The whole call fails with:
     ///
     /// - [`ControlError::Stopping`] if the bridge is stopping.
-    /// - [`ControlError::Store`] if the present dead letters cannot be read.
+    /// - [`ControlError::Store`] if the existing dead letters cannot be read.
     /// - [`ControlError::TooMany`] if the call names more than [`MAX_PER_CALL`] entries.
     /// - [`ControlError::Busy`] if other running calls have selected too many entries.
     /// - [`ControlError::Failed`] if the task of the call panics.
@@ -87,16 +87,16 @@ impl Importer {
         let shared = self.control.running()?;
         let work = shared.clone();
         work.detached(all.len(), async move {
+            let mut existing = find_existing(&shared, &all).await?;
             let mut pipeline = ImportPipeline {
-                present: present(&shared, &all).await?,
                 shared,
                 imports: self.imports,
                 permits: Arc::new(Semaphore::new(MAX_PER_CALL)),
                 in_flight: VecDeque::new(),
                 outcomes: Vec::with_capacity(all.len()),
             };
-            for import in all {
-                pipeline.begin(import).await;
+            for (line, import) in all.into_iter().enumerate() {
+                pipeline.begin(import, existing.remove(&line)).await;
             }
             while !pipeline.in_flight.is_empty() {
                 pipeline.complete_oldest().await;
@@ -107,14 +107,15 @@ impl Importer {
     }
 }
 
-/// Finds the dead letters of `all` that their bindings have: the exported ones themselves, or those that an
-/// earlier import has made of them. An import keeps the time of the last refusal, so only the dead letters of
-/// those times are read.
-async fn present(
+/// Finds the indexes in `all` whose dead letter is already in the store: the original, or a copy from an
+/// earlier import. A copy keeps `last_refusal`, so only that range of times is read.
+async fn find_existing(
     shared: &Arc<ControlShared>,
     all: &[DeadLetterImport],
-) -> Result<HashMap<ImportKey, EntryId>, StoreError> {
-    let refusals = all.iter().map(|it| it.info.last_refusal);
+) -> Result<HashMap<usize, EntryId>, StoreError> {
+    // After a correction of the clock, an export has other times than the store.
+    let has_same_times = !shared.runtime.clock.history().has_corrections();
+    let refusals = (all.iter().filter(|_| has_same_times)).map(|it| it.info.last_refusal);
     let filter = DeadLetterFilter {
         since: refusals.clone().min(),
         until: refusals.max().map(|it| it.after(Duration::from_millis(1))),
@@ -122,35 +123,43 @@ async fn present(
     };
     let mut bindings = shared.bindings(&filter).await?;
     bindings.retain(|binding| all.iter().any(|it| it.binding == *binding));
-    let wanted: HashMap<_, _> = (all.iter())
-        .map(|it| ((it.binding.clone(), it.stored.id), &it.stored.message))
-        .collect();
+    let mut lines = HashMap::<_, Vec<_>>::new();
+    for (line, import) in all.iter().enumerate() {
+        lines
+            .entry(import.stored.id)
+            .or_default()
+            .push((line, import));
+    }
     let mut scan = DeadLetterScan::new(ReadOrder::OldestFirst, bindings, filter);
-    let mut present = HashMap::new();
+    let mut existing = HashMap::new();
     while let Some(found) = scan.next(shared).await? {
         let Ok(Some(letter)) = found.letter else {
             continue;
         };
-        let (stored, message) = (&letter.stored, &letter.stored.message);
-        for id in [stored.id].into_iter().chain(stored.cause.map(|it| it.id)) {
-            let origin = (letter.id.binding.clone(), id);
-            // An operator may have corrected the line.
-            let exported = wanted.get(&origin);
-            if exported.is_some_and(|it| it.topic == message.topic && it.payload == message.payload)
-            {
-                present.insert(origin, letter.id.clone());
+        let ids = [Some(letter.stored.id), letter.stored.cause.map(|it| it.id)];
+        for (line, import) in ids
+            .iter()
+            .flatten()
+            .filter_map(|id| lines.get(id))
+            .flatten()
+        {
+            if import.binding == letter.id.binding && is_unchanged(&import.stored, &letter.stored) {
+                existing.insert(*line, letter.id.clone());
             }
         }
     }
-    Ok(present)
+    Ok(existing)
+}
+
+/// A line that an operator has corrected is a new dead letter, although it has the old id.
+fn is_unchanged(line: &StoredMessage, stored: &StoredMessage) -> bool {
+    line.message == stored.message && line.stage == stored.stage
 }
 
 /// Sends several imports to the store at a time, so that one sync of the disk serves many of them.
 /// Imports and outcomes keep the given order.
 struct ImportPipeline {
     shared: Arc<ControlShared>,
-    /// The result of [`present`].
-    present: HashMap<ImportKey, EntryId>,
     imports: OwnedMutexGuard<RecentImports>,
     /// One permit for each import that has not settled.
     permits: Arc<Semaphore>,
@@ -166,9 +175,9 @@ struct PendingImport {
 }
 
 impl ImportPipeline {
-    /// Stores one import as soon as there is room for it, unless it was already imported or the
-    /// bridge stops.
-    async fn begin(&mut self, import: DeadLetterImport) {
+    /// Stores one import as soon as there is room for it, unless its dead letter is `existing`,
+    /// it was already imported, or the bridge stops.
+    async fn begin(&mut self, import: DeadLetterImport, existing: Option<EntryId>) {
         let DeadLetterImport {
             binding,
             mut stored,
@@ -185,7 +194,10 @@ impl ImportPipeline {
         });
         stored.id = self.shared.new_id();
         let stored = Arc::new(stored);
-        let mut put = self.put(&origin, &stored, &info).await;
+        let mut put = match existing {
+            Some(existing) => Err(EntryOutcome::AlreadyImported(existing)),
+            None => self.put(&origin, &stored, &info).await,
+        };
         while matches!(put, Err(EntryOutcome::StoreFailed(_))) && !self.in_flight.is_empty() {
             // The store holds the failed puts until it works again, and this import has to wait
             // with them.
@@ -212,15 +224,14 @@ impl ImportPipeline {
         info: &DeadLetterInfo,
     ) -> Result<WatchReceiver, EntryOutcome> {
         let shared = &self.shared;
-        if let Some(present) = self.present.get(origin) {
-            return Err(EntryOutcome::AlreadyImported(present.clone()));
-        }
         if let Some(made) = self.imports.get(origin) {
-            // A deleted dead letter may be imported again. A redriven one still exists as a
-            // message.
-            let is_deleted = matches!(shared.dead_letter(made).await, Ok(None))
-                && !shared.moves().contains(made);
-            if !is_deleted {
+            let is_there = match shared.dead_letter(made).await {
+                Ok(Some(letter)) => is_unchanged(stored, &letter.stored),
+                // A deleted dead letter may be imported again. A redriven one still exists as a message.
+                Ok(None) => shared.moves().contains(made),
+                Err(_) => true,
+            };
+            if is_there {
                 return Err(EntryOutcome::AlreadyImported(made.clone()));
             }
         }

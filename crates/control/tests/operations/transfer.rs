@@ -46,7 +46,12 @@ async fn a_dead_letter_that_its_binding_has_is_not_imported_again_also_after_a_r
     let control = fixture.control();
     let mut imports = exported(&control, &DeadLetterFilter::default()).await;
     imports.extend(of_another_bridge(&control).await);
-    imports[2].stored.message.payload = "corrected".into();
+    // Corrected copies, of a line that the bridge has and of one that it gets in the same call.
+    for line in [0, 3] {
+        let mut corrected = imports[line].clone();
+        corrected.stored.message.retain = true;
+        imports.push(corrected);
+    }
     let import = async |control: Control| {
         let outcomes = control.importer().unwrap().import(imports.clone()).await;
         let is_new = |it| matches!(it, EntryOutcome::Imported(_));
@@ -54,7 +59,7 @@ async fn a_dead_letter_that_its_binding_has_is_not_imported_again_also_after_a_r
     };
     assert_eq!(
         import(control).await,
-        [false, false, true, true, true, true]
+        [&[false; 3][..], &[true; 5]].concat()
     );
 
     let Fixture { runtime, data, .. } = fixture.inner;
@@ -62,8 +67,8 @@ async fn a_dead_letter_that_its_binding_has_is_not_imported_again_also_after_a_r
     drop(fixture.inner.store);
     let setup = Setup::new(DeliveryMode::StoreAndForward);
     let fixture = setup.data(data).start_controlled();
-    assert_eq!(import(fixture.control()).await, [false; 6]);
-    assert_eq!(fixture.waiting(0), (0, 0, 7));
+    assert_eq!(import(fixture.control()).await, [false; 8]);
+    assert_eq!(fixture.waiting(0), (0, 0, 8));
 }
 
 #[tokio::test(start_paused = true)]
