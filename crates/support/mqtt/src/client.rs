@@ -2,7 +2,7 @@
 
 mod stored;
 
-use std::collections::{BTreeMap, HashSet, VecDeque};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::hash::{BuildHasher, Hash, Hasher};
 use std::num::NonZeroU32;
 use std::ops::Range;
@@ -59,7 +59,8 @@ pub struct Client<C> {
     inbound: InboundState,
     /// Packet ids of received QoS 2 messages that were acknowledged with PUBREC and for which the
     /// broker has not sent PUBREL yet.
-    releasing: HashSet<u16>,
+    /// Each has the [`InboundState::connection_start`] of its latest PUBREC.
+    releasing: HashMap<u16, u64>,
     /// The hasher with which messages are compared. Its seed is random, so a sender cannot
     /// construct collisions.
     digests: RandomState,
@@ -170,7 +171,7 @@ impl<C> Client<C> {
             connected_at: Duration::ZERO,
             subscribe_requests: BTreeMap::new(),
             inbound: InboundState::new(receive_maximum),
-            releasing: HashSet::new(),
+            releasing: HashMap::new(),
             digests: RandomState::default(),
             keep_alive: KeepAlive::new(0, Duration::ZERO),
             progress: ConnectionProgress::default(),
@@ -666,12 +667,12 @@ impl<C> Client<C> {
             Packet::Publish(publish) => self.on_publish(publish, now),
             Packet::Ack(ack) if ack.kind == AckKind::PubRel => {
                 if self.stored.delays_pubcomp(ack.packet_id) {
-                    self.releasing.insert(ack.packet_id);
+                    self.releasing.entry(ack.packet_id).or_default();
                     return ClientEvent::Released;
                 }
                 // A PUBREL with an unknown packet id is allowed (§4.3.3): the broker may remember
                 // more than we do.
-                let code = if self.releasing.remove(&ack.packet_id) {
+                let code = if self.releasing.remove(&ack.packet_id).is_some() {
                     ReasonCode::SUCCESS
                 } else {
                     ReasonCode::PACKET_IDENTIFIER_NOT_FOUND
@@ -749,13 +750,17 @@ impl<C> Client<C> {
             digest: self.digests.hash_one(&message.topic),
             is_retained: message.retain,
         });
-        if qos == QoS::ExactlyOnce && self.releasing.contains(&packet_id) {
-            if dup && !self.inbound.is_retained_overtaken(topic) {
+        let mut was_answered = false;
+        if qos == QoS::ExactlyOnce
+            && let Some(last) = self.releasing.remove(&packet_id)
+        {
+            if dup && !self.inbound.is_overtaken(topic, qos, last) {
                 // The broker has not read our PUBREC.
+                (self.releasing).insert(packet_id, self.inbound.connection_start());
                 self.acknowledge(AckKind::PubRec, packet_id, ReasonCode::SUCCESS, now);
                 return ClientEvent::Duplicate;
             }
-            self.releasing.remove(&packet_id);
+            was_answered = dup;
         }
         let content = match &publish.content {
             Ok(message) => self.digests.hash_one(MessageIdentity(message)),
@@ -767,6 +772,7 @@ impl<C> Client<C> {
             dup,
             content,
             topic,
+            was_answered,
         };
         match self.inbound.arrived(incoming) {
             ArrivalKind::New(ticket) => {
@@ -803,11 +809,11 @@ impl<C> Client<C> {
             releasing,
             ..
         } = self;
-        let before = output.len();
+        let (before, start) = (output.len(), inbound.connection_start());
         inbound.send_due_acks(|packet_id, qos| {
             let mut kind = AckKind::PubAck;
             if qos == QoS::ExactlyOnce {
-                releasing.insert(packet_id);
+                releasing.insert(packet_id, start);
                 kind = AckKind::PubRec;
             }
             encode::acknowledge(output, *protocol, kind, packet_id, ReasonCode::SUCCESS);

@@ -31,7 +31,7 @@
 //! retain it or update a row with it. A message of QoS 2 has to arrive once (I39), so it is handed
 //! out again only if both messages are retained.
 
-use std::collections::{HashMap, HashSet, VecDeque};
+use std::collections::{HashMap, VecDeque};
 
 use bridge_core::QoS;
 
@@ -54,6 +54,8 @@ pub(crate) struct InboundPublish {
     pub(crate) content: u64,
     /// `None` without `dup`, or if the message is invalid.
     pub(crate) topic: Option<TopicDigest>,
+    /// It is the repeat of a QoS 2 message whose PUBREC was sent. Such a message is no longer tracked here.
+    pub(crate) was_answered: bool,
 }
 
 /// A digest of the topic of a message, and its retain flag.
@@ -139,8 +141,8 @@ pub(crate) struct InboundState {
     /// The topics of the messages that were handed out again, each with the `connection_start` of
     /// that time. They outlast a connection that ends before the broker has repeated everything.
     repeated: HashMap<u64, u64>,
-    /// Topics with a retained message that was handed out again on this connection.
-    repeated_retained: HashSet<u64>,
+    /// The same for retained messages only.
+    repeated_retained: HashMap<u64, u64>,
     ids: PacketIdTracker,
 }
 
@@ -199,7 +201,7 @@ impl InboundState {
             catching_up: false,
             latest: 0,
             repeated: HashMap::new(),
-            repeated_retained: HashSet::new(),
+            repeated_retained: HashMap::new(),
             ids: PacketIdTracker {
                 newest: 0,
                 rising_for: 0,
@@ -217,12 +219,12 @@ impl InboundState {
             self.tracked = TrackedMessages::default();
             self.ids.rising_for = 0;
             self.repeated.clear();
+            self.repeated_retained.clear();
         }
         let open = |known: &&TrackedMessage| known.state != AckState::Acknowledged;
         self.awaited = self.tracked.values().filter(open).count();
         self.catching_up = true;
         self.latest = 0;
-        self.repeated_retained.clear();
     }
 
     /// The connection has ended: no acknowledgement is due until the next one begins.
@@ -235,6 +237,7 @@ impl InboundState {
                 slot.take_if(|known| known.last < self.connection_start);
             }
             self.repeated.clear();
+            self.repeated_retained.clear();
         }
         for slot in self.queue.drain(..) {
             if let Some(known) = self.tracked.slot(slot.packet_id) {
@@ -264,9 +267,10 @@ impl InboundState {
             dup,
             content,
             topic,
+            was_answered,
         } = incoming;
         let number = self.next();
-        let mut known_before = false;
+        let mut known_before = was_answered;
         if let Some(known) = *self.tracked.slot(packet_id) {
             let open = known.state != AckState::Acknowledged;
             if known.last >= self.connection_start {
@@ -275,13 +279,9 @@ impl InboundState {
                 }
             } else {
                 let same = dup && known.content == content;
-                let is_overtaken = if qos == QoS::ExactlyOnce {
-                    self.is_retained_overtaken(topic)
-                } else {
-                    let repeated_in = topic.and_then(|it| self.repeated.get(&it.digest));
-                    repeated_in.is_some_and(|start| known.last < *start)
-                };
-                let recognised = same && !is_overtaken && self.is_duplicate(packet_id, known);
+                let recognised = same
+                    && !self.is_overtaken(topic, qos, known.last)
+                    && self.is_duplicate(packet_id, known);
                 self.awaited = self.awaited.saturating_sub(usize::from(open));
                 if recognised {
                     self.latest = known.first;
@@ -297,13 +297,15 @@ impl InboundState {
                     });
                     return ArrivalKind::Duplicate;
                 }
-                known_before = same;
+                known_before |= same;
             }
         }
         // Also if we have forgotten the message: after two restarts, Mosquitto repeats released ones.
         if let Some(topic) = topic.filter(|_| dup && self.repeated.len() < MAX_REPEATS) {
             self.repeated.insert(topic.digest, self.connection_start);
-            (self.repeated_retained).extend(topic.is_retained.then_some(topic.digest));
+            if topic.is_retained {
+                (self.repeated_retained).insert(topic.digest, self.connection_start);
+            }
         }
         self.catching_up &= known_before;
         if !known_before {
@@ -398,10 +400,20 @@ impl InboundState {
         self.front..self.next()
     }
 
-    /// Whether a message is retained, and an older retained message of its topic was handed out again
-    /// on this connection.
-    pub(crate) fn is_retained_overtaken(&self, topic: Option<TopicDigest>) -> bool {
-        topic.is_some_and(|it| it.is_retained && self.repeated_retained.contains(&it.digest))
+    /// Whether a message has to be handed out again, because an older one of its topic was. `last` is
+    /// the number of its latest arrival, or the `connection_start` of that arrival.
+    pub(crate) fn is_overtaken(&self, topic: Option<TopicDigest>, qos: QoS, last: u64) -> bool {
+        let start = match topic {
+            Some(topic) if qos != QoS::ExactlyOnce => self.repeated.get(&topic.digest),
+            Some(topic) if topic.is_retained => self.repeated_retained.get(&topic.digest),
+            _ => None,
+        };
+        start.is_some_and(|&start| start > last || start == self.connection_start)
+    }
+
+    /// The number of the first message of this connection.
+    pub(crate) const fn connection_start(&self) -> u64 {
+        self.connection_start
     }
 
     /// Whether a repeated message of an earlier connection is recognised, so that it need not be

@@ -33,7 +33,10 @@ pub(super) struct StoredExchanges {
     waiting: VecDeque<(ChangeNumber, AckKind, u16)>,
     /// The broker has sent a message of QoS 2 on this connection that it did not repeat.
     has_new_message: bool,
-    /// Digests of the topics of the retained messages that the bindings get a second time.
+    /// The same for QoS 1 or 2. So the broker has repeated everything.
+    has_caught_up: bool,
+    /// Digests of the topics of the retained messages that the bindings get a second time. They outlast a
+    /// connection that ends before the broker has repeated everything.
     repeated_topics: HashSet<u64>,
     /// The ping behind the PUBREL packets for the unknown ids.
     release_ping: Option<u64>,
@@ -64,7 +67,9 @@ impl StoredExchanges {
 
     pub(super) fn disconnected(&mut self) {
         self.waiting.clear();
-        self.repeated_topics.clear();
+        if std::mem::take(&mut self.has_caught_up) {
+            self.repeated_topics.clear();
+        }
         (self.has_new_message, self.release_ping) = (false, None);
         self.sent.iter().for_each(SessionExchanges::interrupt);
     }
@@ -74,6 +79,7 @@ impl StoredExchanges {
         let (Some(records), Ok(message)) = (&self.received, &publish.content) else {
             return;
         };
+        self.has_caught_up |= !publish.dup;
         let mut may_come_twice = publish.dup;
         if publish.qos == QoS::ExactlyOnce {
             if !publish.dup && !std::mem::replace(&mut self.has_new_message, true) {

@@ -1,6 +1,8 @@
 //! Conversations between a client and a broker that the test plays. The testkit's own codec writes
 //! and reads the packets of the broker.
 
+use std::collections::HashSet;
+
 use std::io::IoSlice;
 
 use bridge_core::{PayloadFormat, Topic, TopicFilter};

@@ -37,6 +37,7 @@ impl InboundHarness {
             dup,
             content,
             topic: None,
+            was_answered: false,
         });
         self.send();
         arrival

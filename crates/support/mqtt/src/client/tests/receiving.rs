@@ -311,25 +311,44 @@ fn i08_a_message_without_the_retain_flag_does_not_stay_the_last_one_of_its_topic
 
 #[test]
 fn i08_a_newer_message_follows_a_repeated_one_once_also_after_further_cuts() {
-    for has_read_the_acknowledgement in [false, true] {
+    // The newer message, and whether it is settled before the first cut.
+    let cases = [
+        (publish(1, 2), false),
+        (publish(2, 2).retained(), false),
+        (publish(2, 2).retained(), true),
+    ];
+    for ((newer, is_settled), is_older_read) in
+        cases.iter().flat_map(|it| [(it, false), (it, true)])
+    {
         let mut talk = ClientHarness::new(Protocol::V5);
-        let older = talk.matches(publish(1, 1));
-        talk.settles(older);
-        talk.matches(publish(1, 2));
+        let older = publish(1, 1).retained();
+        let ticket = talk.matches(older.clone());
+        talk.settles(ticket);
+        let ticket = talk.matches(newer.clone());
+        if *is_settled {
+            talk.settles(ticket);
+        }
+        // A QoS 2 message that must not be forgotten in all this.
+        talk.matches(publish(2, 3));
         talk.resume();
-        let older = talk.matches(again(publish(1, 1)));
-        if has_read_the_acknowledgement {
-            talk.settles(older);
+        let ticket = talk.matches(again(older.clone()));
+        if is_older_read {
+            talk.settles(ticket);
         }
-        for is_handed_out in [true, false] {
-            talk.resume();
-            if !has_read_the_acknowledgement {
-                let event = talk.receives(again(publish(1, 1)));
-                assert!(matches!(event, ClientEvent::Duplicate), "{event:?}");
+        let mut repeats = |publish: &codec::RawPublish, resumes: bool| {
+            if resumes {
+                talk.resume();
             }
-            let event = talk.receives(again(publish(1, 2)));
-            assert_eq!(matches!(event, ClientEvent::Message(..)), is_handed_out);
+            matches!(
+                talk.receives(again(publish.clone())),
+                ClientEvent::Message(..)
+            )
+        };
+        for is_handed_out in [true, false] {
+            assert!(is_older_read || !repeats(&older, true));
+            assert_eq!(repeats(newer, is_older_read), is_handed_out, "{newer:?}");
         }
+        assert!(!repeats(&publish(2, 3), false), "{newer:?}");
     }
 }
 

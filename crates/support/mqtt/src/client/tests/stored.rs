@@ -107,6 +107,33 @@ fn i08_unknown_exchanges_end_before_a_message_of_qos_1_can_take_their_packet_id(
 }
 
 #[test]
+fn i08_a_stored_retained_message_follows_a_repeated_one_also_after_a_second_cut() {
+    let mut it = StoredHarness::new();
+    let receive = |it: &mut StoredHarness, qos, dup| {
+        let publish = codec::RawPublish::new("t", "x").qos(qos).id(qos.into());
+        let publish = codec::RawPublish {
+            dup,
+            ..publish.retained()
+        };
+        let event = it.talk.hears(&codec::RawPacket::Publish(publish));
+        let ClientEvent::Message(_, Some(ticket)) = event else {
+            panic!("{event:?}");
+        };
+        (it.talk.client).settle(ticket, AckDecision::Settled, it.talk.now);
+    };
+    receive(&mut it, 1, false);
+    receive(&mut it, 2, false);
+    let exchange = it.talk.client.source_exchange(2).unwrap();
+    it.all.load_stored(exchange, entry(0).queue);
+    assert!(it.all.is_stored(exchange, entry(0).queue));
+    for qos in [1, 2] {
+        it.talk.resume();
+        receive(&mut it, qos, true);
+    }
+    assert!(!it.all.is_stored(exchange, entry(0).queue));
+}
+
+#[test]
 fn i39_a_pubrel_waits_for_the_sync_of_the_pubrec() {
     let mut it = StoredHarness::new();
     assert_eq!(it.offer(1), Some((1, false)));

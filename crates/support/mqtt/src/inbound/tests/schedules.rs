@@ -242,6 +242,7 @@ impl InboundSchedule {
             dup,
             content,
             topic: None,
+            was_answered: false,
         });
         match arrival {
             ArrivalKind::New(ticket) => {
