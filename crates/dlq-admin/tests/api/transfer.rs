@@ -78,6 +78,10 @@ async fn i23_an_import_reports_rejected_entries_and_a_malformed_one_stores_nothi
             "payload",
         ),
         (
+            line.replace("\"payload_text\":\"1\"", "\"payload_text\":\"2\""),
+            "payload_text",
+        ),
+        (
             line.replacen(
                 '{',
                 &format!("{{\"reason_string\":\"{}\",", "x".repeat(65_536)),

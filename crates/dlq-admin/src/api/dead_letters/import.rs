@@ -46,6 +46,7 @@ struct ImportLine {
     qos: u8,
     retain: bool,
     payload: String,
+    payload_text: Option<String>,
     properties: PropertiesInput,
     stage: Option<MessageStage>,
     time: Option<String>,
@@ -161,6 +162,10 @@ impl ImportLine {
             topic("topic", &self.topic)?,
             base64("payload", &self.payload)?,
         );
+        if (self.payload_text).is_some_and(|text| text.as_bytes() != message.payload) {
+            let detail = "it differs from `payload`; write the new payload there as base64, and remove `payload_text`";
+            return Err(Problem::new(ProblemKind::Invalid, detail).field("payload_text"));
+        }
         message.qos = qos(self.qos)?;
         message.retain = self.retain;
         message.properties = self.properties.validate()?;
