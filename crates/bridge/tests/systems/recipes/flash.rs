@@ -290,6 +290,12 @@ fn recipes() -> Vec<(&'static str, String)> {
     all
 }
 
+/// Whether the recipe at `path` stores the state of a step.
+fn has_state(path: &str) -> bool {
+    let steps = ["aggregate:", "alarm:", "influx_line:"];
+    steps.iter().any(|it| read(path).contains(it))
+}
+
 #[tokio::test]
 #[ignore = "long suite: it measures the writes of each recipe"]
 async fn each_recipe_writes_under_4_kb_for_a_reading_and_no_more_when_its_state_has_grown() {
@@ -302,9 +308,8 @@ async fn each_recipe_writes_under_4_kb_for_a_reading_and_no_more_when_its_state_
         let mut sites = join_all(starts).await;
         let fresh = join_all(sites.iter_mut().map(RunningRecipe::bytes_for_a_reading)).await;
         let grow = async |(site, (_, path)): (&mut RunningRecipe, &(_, String))| {
-            let steps = ["aggregate:", "alarm:", "influx_line:"];
-            let has_state = steps.iter().any(|it| read(path).contains(it));
-            site.publish(if has_state { BETWEEN } else { 0 }).await;
+            site.publish(if has_state(path) { BETWEEN } else { 0 })
+                .await;
             site.until_caught_up().await;
         };
         join_all(sites.iter_mut().zip(recipes).map(grow)).await;
@@ -325,12 +330,13 @@ async fn each_recipe_writes_under_4_kb_for_a_reading_and_no_more_when_its_state_
             steady * PER_SECOND * 86_400 / 1_000_000
         );
     }
-    for (name, fresh, steady) in measured {
+    for ((name, fresh, steady), (_, path)) in measured.into_iter().zip(recipes()) {
         assert!(fresh > 0, "the temporary folder is not on a disk");
         // An outbox sends nothing before its sync, so it syncs each message alone. That takes a page.
         let max_bytes = MAX_BYTES + if name == "outbox" { 4_096 } else { 0 };
         assert!(fresh.max(steady) < max_bytes, "{name}");
-        // A snapshot of the state may fall into one of the two measurements.
-        assert!(steady <= fresh * 3 / 2 + 400, "{name}");
+        // A snapshot of the state may fall into one of the two measurements. Without state, they differ only
+        // by how fast the server answers: the bridge stores messages while answers take a few milliseconds.
+        assert!(!has_state(&path) || steady <= fresh * 3 / 2 + 400, "{name}");
     }
 }
