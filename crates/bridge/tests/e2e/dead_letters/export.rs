@@ -124,6 +124,7 @@ async fn an_import_waits_for_the_end_of_another_one() {
     let file = env.installation.config_path().with_file_name("one.ndjson");
     let exported = env.ask("dead-letters export").await;
     std::fs::write(&file, &exported.out).unwrap();
+    env.run("delete --state dead_letter --yes").await;
     // The first import has not sent its body yet.
     let mut first = TcpStream::connect(("127.0.0.1", env.admin().0))
         .await
