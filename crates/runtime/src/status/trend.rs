@@ -30,6 +30,8 @@ pub(crate) struct BindingTrend {
     /// Messages wait for room in the queue.
     pub(crate) overflowing: StallWatch,
     pub(crate) throughput: ThroughputMeter,
+    /// No message gets a verdict, for whatever reason.
+    verdicts: StallWatch,
     /// The lengths of the queue since it was last empty.
     lengths: VecDeque<(Duration, Quantity)>,
     /// What had arrived at the beginnings of the last two periods.
@@ -73,6 +75,7 @@ impl BindingTrend {
         self.storing
             .update(lane.awaits_store, activity.store_answers, now);
         self.receiving.update(reads, activity.received, now);
+        self.verdicts.update(true, activity.verdicts, now);
         self.note_length(queue, now);
     }
 
@@ -108,8 +111,13 @@ impl BindingTrend {
 
     /// The growth of the queue. A queue that has become shorter in the last seconds does not grow.
     pub(crate) fn growth(&self) -> Option<QueueGrowth> {
-        let ((began, first), (now, last)) = (self.lengths.front()?, self.lengths.back()?);
-        let (_, recent) = self.lengths.iter().nth_back(GROWTH_SAMPLES)?;
+        let (now, last) = self.lengths.back()?;
+        let (recent_at, recent) = self.lengths.iter().nth_back(GROWTH_SAMPLES)?;
+        // On a slow line the queue is never empty. The time before an outage must not lower the rate during it.
+        let outage_began = now.saturating_sub(self.verdicts.lasts(*now));
+        let is_outage = outage_began <= *recent_at;
+        let mut lengths = self.lengths.iter();
+        let (began, first) = lengths.find(|(at, _)| !is_outage || *at >= outage_began)?;
         let by = Quantity {
             entries: last.entries.saturating_sub(first.entries),
             bytes: last.bytes.saturating_sub(first.bytes),
@@ -155,6 +163,28 @@ mod tests {
         let (entries, bytes) = (10, 1_000);
         let rate = ArrivalRate::new(Quantity { entries, bytes }, Duration::from_secs(1));
         assert_eq!(growth.rate, rate);
+    }
+
+    #[test]
+    fn in_an_outage_a_queue_grows_at_the_rate_since_the_last_verdict() {
+        let mut trend = BindingTrend::default();
+        for second in 0..=55_u64 {
+            // Three messages always wait for their answers. The last answer comes after 50 seconds.
+            let (now, entries) = (
+                Duration::from_secs(second),
+                3 + second.saturating_sub(50) * 10,
+            );
+            trend.verdicts.update(true, second.min(50), now);
+            trend.note_length(Quantity { entries, bytes: 0 }, now);
+        }
+        let rate = ArrivalRate::new(
+            Quantity {
+                entries: 10,
+                bytes: 0,
+            },
+            Duration::from_secs(1),
+        );
+        assert_eq!(trend.growth().unwrap().rate, rate);
     }
 
     #[test]

@@ -4,12 +4,12 @@
 use std::collections::BTreeSet;
 
 use bridge_runtime::RouteSpec;
-use bridge_service::Config;
+use bridge_service::{Config, Promise};
 use bridge_transport_kit::Roles;
 
 /// The notes for the routes that read from a broker on this machine.
 pub(super) fn notes(config: &Config) -> Vec<String> {
-    let (mut sessions, mut routes) = (BTreeSet::new(), Vec::new());
+    let (mut sessions, mut routes, mut exactly_once) = (BTreeSet::new(), Vec::new(), Vec::new());
     for route in config
         .routes
         .iter()
@@ -26,6 +26,13 @@ pub(super) fn notes(config: &Config) -> Vec<String> {
                     .then_some(route.source.as_str()),
             );
             routes.extend(counts_duplicates(route).then_some(route.name.as_str()));
+            let mut promises = route
+                .bindings
+                .iter()
+                .map(|it| Promise::of(config, route, it));
+            if promises.any(|it| it == Promise::ExactlyOnce) {
+                exactly_once.push(route.name.as_str());
+            }
         }
     }
     let notes = [
@@ -34,6 +41,11 @@ pub(super) fn notes(config: &Config) -> Vec<String> {
             "the broker runs on this machine, so a power cut can cost the last second of messages, which wait for \
              a sync; `max_sync_delay: 100ms` makes that a tenth, but steady traffic can then write 15 GB a day, \
              and not 1.5",
+        ),
+        (
+            exactly_once,
+            "a power cut takes the broker on this machine back to its last save, so messages of QoS 2 can then \
+             be lost or arrive twice; only a battery prevents that",
         ),
         (
             routes,
