@@ -8,13 +8,12 @@ use std::num::NonZeroU32;
 use std::ops::Range;
 use std::time::Duration;
 
+use bridge_core::bundle::is_bundle;
 use bridge_core::{Message, QoS, ReasonCode, Subscription};
 use foldhash::quality::RandomState;
 
 use self::stored::StoredExchanges;
-use crate::inbound::{
-    AckDecision, AckScope, AckTicket, ArrivalKind, InboundPublish, InboundState, TopicDigest,
-};
+use crate::inbound::{AckDecision, AckScope, AckTicket, ArrivalKind, InboundPublish, InboundState};
 use crate::keep_alive::{KeepAlive, KeepAliveStatus, PingDeadline};
 use crate::outbound::{Exchange, ExchangeStage, InterruptedExchange, OutboundState, RetainedValue};
 use crate::output::OutputBuffer;
@@ -745,16 +744,16 @@ impl<C> Client<C> {
         if qos == QoS::AtMostOnce {
             return ClientEvent::Message(publish, None);
         }
+        let is_retained = |message: &&Message| {
+            message.retain || (qos == QoS::AtLeastOnce && is_bundle(&message.payload))
+        };
         let repeated = publish.content.as_ref().ok().filter(|_| dup);
-        let topic = repeated.map(|message| TopicDigest {
-            digest: self.digests.hash_one(&message.topic),
-            is_retained: message.retain,
-        });
+        let retained = (repeated.filter(is_retained)).map(|it| self.digests.hash_one(&it.topic));
         let mut was_answered = false;
         if qos == QoS::ExactlyOnce
             && let Some(last) = self.releasing.remove(&packet_id)
         {
-            if dup && !self.inbound.is_overtaken(topic, qos, last) {
+            if dup && !self.inbound.is_overtaken(retained, last) {
                 // The broker has not read our PUBREC.
                 (self.releasing).insert(packet_id, self.inbound.connection_start());
                 self.acknowledge(AckKind::PubRec, packet_id, ReasonCode::SUCCESS, now);
@@ -771,12 +770,11 @@ impl<C> Client<C> {
             qos,
             dup,
             content,
-            topic,
+            retained,
             was_answered,
         };
         match self.inbound.arrived(incoming) {
             ArrivalKind::New(ticket) => {
-                let retained = topic.filter(|it| it.is_retained).map(|it| it.digest);
                 self.stored.arrived(&publish, retained);
                 ClientEvent::Message(publish, Some(ticket))
             }

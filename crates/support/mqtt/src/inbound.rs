@@ -25,11 +25,10 @@
 //! packet ids in turn, a new message cannot have this id as long as more other ids come first than
 //! can be in flight. The message is only recognised if both conditions hold.
 //!
-//! A message that is not recognised is handed out again. Then the later messages of its topic must
-//! be handed out again too, or the destination would end with the older one. The retain flag does not
-//! say whether that matters: the message may be a bundle of retained messages, or its binding may
-//! retain it or update a row with it. A message of QoS 2 has to arrive once (I39), so it is handed
-//! out again only if both messages are retained.
+//! A message that is not recognised is handed out again. Then all later retained messages of its
+//! topic must be handed out again too: otherwise the destination would keep the older message as
+//! the retained message of the topic. The same holds for bundles, which can contain retained messages.
+//! Other messages do not follow, because one repeat would then cause thousands of duplicates.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -52,17 +51,10 @@ pub(crate) struct InboundPublish {
     pub(crate) dup: bool,
     /// A digest of the parts that make two messages equal.
     pub(crate) content: u64,
-    /// `None` without `dup`, or if the message is invalid.
-    pub(crate) topic: Option<TopicDigest>,
+    /// A digest of the topic, if the message has `dup`, and is retained or a bundle.
+    pub(crate) retained: Option<u64>,
     /// It is the repeat of a QoS 2 message whose PUBREC was sent. Such a message is no longer tracked here.
     pub(crate) was_answered: bool,
-}
-
-/// A digest of the topic of a message, and its retain flag.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct TopicDigest {
-    pub(crate) digest: u64,
-    pub(crate) is_retained: bool,
 }
 
 /// What to do with a message that has arrived.
@@ -138,11 +130,9 @@ pub(crate) struct InboundState {
     catching_up: bool,
     /// The number with which the latest repeated message first arrived.
     latest: u64,
-    /// The topics of the messages that were handed out again, each with the `connection_start` of
-    /// that time. They outlast a connection that ends before the broker has repeated everything.
+    /// The topics of the retained messages that were handed out again, each with the `connection_start`
+    /// of that time. They outlast a connection that ends before the broker has repeated everything.
     repeated: HashMap<u64, u64>,
-    /// The same for retained messages only.
-    repeated_retained: HashMap<u64, u64>,
     ids: PacketIdTracker,
 }
 
@@ -201,7 +191,6 @@ impl InboundState {
             catching_up: false,
             latest: 0,
             repeated: HashMap::new(),
-            repeated_retained: HashMap::new(),
             ids: PacketIdTracker {
                 newest: 0,
                 rising_for: 0,
@@ -219,7 +208,6 @@ impl InboundState {
             self.tracked = TrackedMessages::default();
             self.ids.rising_for = 0;
             self.repeated.clear();
-            self.repeated_retained.clear();
         }
         let open = |known: &&TrackedMessage| known.state != AckState::Acknowledged;
         self.awaited = self.tracked.values().filter(open).count();
@@ -237,7 +225,6 @@ impl InboundState {
                 slot.take_if(|known| known.last < self.connection_start);
             }
             self.repeated.clear();
-            self.repeated_retained.clear();
         }
         for slot in self.queue.drain(..) {
             if let Some(known) = self.tracked.slot(slot.packet_id) {
@@ -266,7 +253,7 @@ impl InboundState {
             qos,
             dup,
             content,
-            topic,
+            retained,
             was_answered,
         } = incoming;
         let number = self.next();
@@ -280,7 +267,7 @@ impl InboundState {
             } else {
                 let same = dup && known.content == content;
                 let recognised = same
-                    && !self.is_overtaken(topic, qos, known.last)
+                    && !self.is_overtaken(retained, known.last)
                     && self.is_duplicate(packet_id, known);
                 self.awaited = self.awaited.saturating_sub(usize::from(open));
                 if recognised {
@@ -301,11 +288,8 @@ impl InboundState {
             }
         }
         // Also if we have forgotten the message: after two restarts, Mosquitto repeats released ones.
-        if let Some(topic) = topic.filter(|_| dup && self.repeated.len() < MAX_REPEATS) {
-            self.repeated.insert(topic.digest, self.connection_start);
-            if topic.is_retained {
-                (self.repeated_retained).insert(topic.digest, self.connection_start);
-            }
+        if let Some(topic) = retained.filter(|_| self.repeated.len() < MAX_REPEATS) {
+            self.repeated.insert(topic, self.connection_start);
         }
         self.catching_up &= known_before;
         if !known_before {
@@ -400,14 +384,10 @@ impl InboundState {
         self.front..self.next()
     }
 
-    /// Whether a message has to be handed out again, because an older one of its topic was. `last` is
-    /// the number of its latest arrival, or the `connection_start` of that arrival.
-    pub(crate) fn is_overtaken(&self, topic: Option<TopicDigest>, qos: QoS, last: u64) -> bool {
-        let start = match topic {
-            Some(topic) if qos != QoS::ExactlyOnce => self.repeated.get(&topic.digest),
-            Some(topic) if topic.is_retained => self.repeated_retained.get(&topic.digest),
-            _ => None,
-        };
+    /// Whether a retained message has to be handed out again, because an older one of its topic was.
+    /// `last` is the number of its latest arrival, or the `connection_start` of that arrival.
+    pub(crate) fn is_overtaken(&self, retained: Option<u64>, last: u64) -> bool {
+        let start = retained.and_then(|topic| self.repeated.get(&topic));
         start.is_some_and(|&start| start > last || start == self.connection_start)
     }
 

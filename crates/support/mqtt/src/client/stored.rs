@@ -74,7 +74,7 @@ impl StoredExchanges {
         self.sent.iter().for_each(SessionExchanges::interrupt);
     }
 
-    /// Records a message that is handed out. `retained` is a digest of its topic, if it is retained and has DUP.
+    /// Records a message that is handed out. `retained` is that of [`InboundPublish`](crate::inbound::InboundPublish).
     pub(super) fn arrived(&mut self, publish: &Publish, retained: Option<u64>) {
         let (Some(records), Ok(message)) = (&self.received, &publish.content) else {
             return;

@@ -36,7 +36,7 @@ impl InboundHarness {
             qos,
             dup,
             content,
-            topic: None,
+            retained: None,
             was_answered: false,
         });
         self.send();

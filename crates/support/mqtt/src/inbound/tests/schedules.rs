@@ -241,7 +241,7 @@ impl InboundSchedule {
             qos,
             dup,
             content,
-            topic: None,
+            retained: None,
             was_answered: false,
         });
         match arrival {
