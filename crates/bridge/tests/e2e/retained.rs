@@ -3,6 +3,7 @@
 mod fetch;
 mod other_brokers;
 mod redrive;
+pub(crate) mod repeats;
 mod replays;
 mod restore;
 mod unavailable;

@@ -21,7 +21,7 @@ pub(crate) async fn refused(count: usize) -> Controlled {
     refused_by(Setup::new(DeliveryMode::StoreAndForward), count).await
 }
 
-async fn refused_by(setup: Setup, count: usize) -> Controlled {
+pub(crate) async fn refused_by(setup: Setup, count: usize) -> Controlled {
     let fixture = setup.start_controlled();
     fixture.sink().policy(|_| SinkReply::Refuse(0x99));
     // They are refused from the queue, so they keep the numbers of their arrival.

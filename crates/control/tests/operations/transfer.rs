@@ -1,18 +1,20 @@
 //! Exporting and importing dead letters.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_control::{
     Control, ControlError, DeadLetterFilter, DeadLetterImport, EntryId, EntryOutcome, InjectTarget,
     MatchCount, RedriveOptions, Selection,
 };
-use bridge_core::Message;
+use bridge_core::{Clock, ClockHistory, Message, Timestamp};
 use bridge_runtime::DeliveryMode;
-use bridge_runtime_fixture::{Fixture, NOT_WAITED, Setup, key, name, wait_until};
+use bridge_runtime_fixture::{Fixture, NOT_WAITED, Setup, SinkReply, key, name, wait_until};
+use bridge_testkit::TokioClock;
 use tokio::time::Instant;
 
 use crate::controlled::{ShortCalls as _, StartControlled as _};
-use crate::job::{ended, refused};
+use crate::job::{ended, refused, refused_by};
 
 /// The readable entries of an export, ready to be imported.
 async fn exported(control: &Control, filter: &DeadLetterFilter) -> Vec<DeadLetterImport> {
@@ -69,6 +71,68 @@ async fn a_dead_letter_that_its_binding_has_is_not_imported_again_also_after_a_r
     let fixture = setup.data(data).start_controlled();
     assert_eq!(import(fixture.control()).await, [false; 8]);
     assert_eq!(fixture.waiting(0), (0, 0, 8));
+}
+
+/// A clock with a history that the test writes.
+#[derive(Debug)]
+struct ClockWithHistory(TokioClock, ClockHistory);
+
+impl Clock for ClockWithHistory {
+    fn wall(&self) -> Timestamp {
+        self.0.wall()
+    }
+
+    fn monotonic(&self) -> Duration {
+        self.0.monotonic()
+    }
+
+    fn history(&self) -> &ClockHistory {
+        &self.1
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_import_recognises_a_dead_letter_whose_times_the_export_has_corrected() {
+    let (history, six_hours) = (ClockHistory::new(None), Duration::from_hours(6));
+    let clock = Arc::new(ClockWithHistory(TokioClock::new(), history.clone()));
+    let fixture = refused_by(Setup::new(DeliveryMode::StoreAndForward).clock(&clock), 1).await;
+    for now in [clock.wall(), clock.wall().after(six_hours)] {
+        history.observe(|| (now, Duration::ZERO), || 0);
+    }
+    let control = fixture.control();
+    let mut lines = exported(&control, &DeadLetterFilter::default()).await;
+    lines[0].info.last_refusal = lines[0].info.last_refusal.after(six_hours);
+    control.importer().unwrap().import(lines).await.unwrap();
+    assert_eq!(fixture.waiting(0), (0, 0, 1));
+}
+
+/// A dead letter names only the id that it had before its latest import or redrive.
+#[tokio::test(start_paused = true)]
+async fn known_failure_an_old_export_doubles_a_dead_letter_that_was_restored_twice() {
+    let fixture = refused(1).await;
+    let (control, all) = (fixture.control(), DeadLetterFilter::default());
+    let oldest = exported(&control, &all).await;
+    for _ in 0..2 {
+        let lines = exported(&control, &all).await;
+        control.delete(Selection::All(all.clone())).await.unwrap();
+        control.importer().unwrap().import(lines).await.unwrap();
+    }
+    control.importer().unwrap().import(oldest).await.unwrap();
+    assert_eq!(fixture.waiting(0), (0, 0, 2));
+}
+
+/// An import reads only the dead letters that were given up at the times of its lines.
+#[tokio::test(start_paused = true)]
+async fn known_failure_an_export_doubles_a_dead_letter_that_was_redriven_and_refused_again() {
+    let fixture = refused(1).await;
+    let (control, all) = (fixture.control(), DeadLetterFilter::default());
+    let lines = exported(&control, &all).await;
+    fixture.sink().policy(|_| SinkReply::Refuse(0x99));
+    tokio::time::advance(Duration::from_secs(1)).await;
+    ended(&fixture, &control.start_job(all).unwrap()).await;
+    fixture.waits(0, (0, 0, 1)).await;
+    control.importer().unwrap().import(lines).await.unwrap();
+    assert_eq!(fixture.waiting(0), (0, 0, 2));
 }
 
 #[tokio::test(start_paused = true)]

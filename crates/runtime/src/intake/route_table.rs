@@ -14,7 +14,7 @@ use crate::delivery::binding::in_one_order;
 use crate::steps::{BindingSteps, EmittedResult, RouteState, RouteSteps};
 use crate::telemetry::unrouted::UnroutedMessages;
 use crate::topology::{DrainStage, RetirementProgress, Topology};
-use crate::{ArchivePolicy, BindingSpec, ReplayPolicy, RetainPolicy, RouteSpec};
+use crate::{ArchivePolicy, BindingSpec, ReplayPolicy, RouteSpec};
 
 /// The routes of one session at one moment.
 #[derive(Debug)]
@@ -92,9 +92,7 @@ impl RouteTable {
                 .iter()
                 .map(move |it| (it.queue_key.clone(), index))
         });
-        let retains_always = all()
-            .flat_map(|route| &route.bindings)
-            .any(|binding| binding.retain == RetainPolicy::Always);
+        let retains_always = all().any(RouteSpec::retains_always);
         let has_steps = all().any(RouteSpec::has_steps);
         let trail_key = all().find_map(|route| route.trail_key.clone());
         let mut own = all().filter(|route| route.source == *session);

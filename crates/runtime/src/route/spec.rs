@@ -236,6 +236,11 @@ impl RouteSpec {
         (self.bindings.iter()).any(|binding| self.steps_of(binding).next().is_some())
     }
 
+    /// Whether a binding retains messages that were not published as retained ones.
+    pub fn retains_always(&self) -> bool {
+        (self.bindings.iter()).any(|binding| binding.retain == RetainPolicy::Always)
+    }
+
     /// The response topics that `binding` of this route carries, for requests that go the other way.
     pub fn response_topics(&self, binding: &BindingSpec) -> impl Iterator<Item = ResponseTopic> {
         self.filters().flat_map(|filter| {

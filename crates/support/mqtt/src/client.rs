@@ -9,7 +9,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use bridge_core::bundle::is_bundle;
-use bridge_core::{Message, QoS, ReasonCode, Subscription};
+use bridge_core::{FilterTrie, Message, QoS, ReasonCode, Subscription, TopicFilter};
 use foldhash::quality::RandomState;
 
 use self::stored::StoredExchanges;
@@ -56,6 +56,8 @@ pub struct Client<C> {
     /// Claims on the answers to SUBSCRIBE and UNSUBSCRIBE, by packet id.
     subscribe_requests: BTreeMap<u16, C>,
     inbound: InboundState,
+    /// See [`Client::treat_as_retained`].
+    always_retained: FilterTrie<()>,
     /// Packet ids of received QoS 2 messages that were acknowledged with PUBREC and for which the
     /// broker has not sent PUBREL yet.
     /// Each has the [`InboundState::connection_start`] of its latest PUBREC.
@@ -170,6 +172,7 @@ impl<C> Client<C> {
             connected_at: Duration::ZERO,
             subscribe_requests: BTreeMap::new(),
             inbound: InboundState::new(receive_maximum),
+            always_retained: FilterTrie::default(),
             releasing: HashMap::new(),
             digests: RandomState::default(),
             keep_alive: KeepAlive::new(0, Duration::ZERO),
@@ -186,6 +189,12 @@ impl<C> Client<C> {
     pub const fn with_timeouts(mut self, timeouts: Timeouts) -> Self {
         self.timeouts = timeouts;
         self
+    }
+
+    /// Names the filters whose messages the receiver retains, also if they lack the retain flag. If such a message
+    /// is handed out a second time, the later ones of its topic are too, so that the newest one is the last (I08).
+    pub fn treat_as_retained<'a>(&mut self, filters: impl IntoIterator<Item = &'a TopicFilter>) {
+        self.always_retained = filters.into_iter().map(|filter| (filter, ())).collect();
     }
 
     /// Begins a connection with its CONNECT. `follows` says that the broker is the same as on the
@@ -745,7 +754,9 @@ impl<C> Client<C> {
             return ClientEvent::Message(publish, None);
         }
         let is_retained = |message: &&Message| {
-            message.retain || (qos == QoS::AtLeastOnce && is_bundle(&message.payload))
+            message.retain
+                || !self.always_retained.matching(&message.topic).is_empty()
+                || (qos == QoS::AtLeastOnce && is_bundle(&message.payload))
         };
         let repeated = publish.content.as_ref().ok().filter(|_| dup);
         let retained = (repeated.filter(is_retained)).map(|it| self.digests.hash_one(&it.topic));

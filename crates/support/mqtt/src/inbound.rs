@@ -27,7 +27,8 @@
 //!
 //! A message that is not recognised is handed out again. Then all later retained messages of its
 //! topic must be handed out again too: otherwise the destination would keep the older message as
-//! the retained message of the topic. The same holds for bundles, which can contain retained messages.
+//! the retained message of the topic. The same holds for the messages that the receiver retains
+//! without the flag, and for bundles, which can contain retained messages.
 //! Other messages do not follow, because one repeat would then cause thousands of duplicates.
 
 use std::collections::{HashMap, VecDeque};
@@ -51,7 +52,7 @@ pub(crate) struct InboundPublish {
     pub(crate) dup: bool,
     /// A digest of the parts that make two messages equal.
     pub(crate) content: u64,
-    /// A digest of the topic, if the message has `dup`, and is retained or a bundle.
+    /// A digest of the topic, if the message has `dup`, and counts as retained: see the module.
     pub(crate) retained: Option<u64>,
     /// It is the repeat of a QoS 2 message whose PUBREC was sent. Such a message is no longer tracked here.
     pub(crate) was_answered: bool,

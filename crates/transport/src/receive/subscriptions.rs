@@ -79,6 +79,7 @@ impl SubscriberShell {
         writer: Arc<WriterShared>,
     ) -> Self {
         writer.two_way().set_wanted(&wanted);
+        (writer.line).with_client(|client, _| client.treat_as_retained(&wanted.always_retained));
         let machine = Machine {
             subscriber: SubscriberMachine::new(Arc::clone(&writer.config), resubscribe, &wanted),
             action: None,
@@ -107,6 +108,8 @@ impl SubscriberShell {
     }
 
     pub(super) fn set_wanted(&self, wanted: DesiredSubscriptions) {
+        let line = &self.writer.line;
+        line.with_client(|client, _| client.treat_as_retained(&wanted.always_retained));
         self.wanted.send_if_modified(|current| {
             let changed = **current != wanted;
             if changed {

@@ -13,6 +13,7 @@ use bridge_testkit::{
 };
 
 use crate::fixture::{Bridge, Fixture, TIMEOUT, publish, subscriber, take_down};
+use crate::retained::repeats::expect_newer_message_last;
 
 const BATCH: &str = "batch: { max_messages: 100, linger: 100ms }";
 
@@ -261,40 +262,10 @@ async fn i07_a_bundle_stays_with_its_source_until_all_of_its_messages_have_settl
     expect_in_order(&mut subscriber, 0..5_000).await;
 }
 
-/// The broker in the middle misses the acknowledgement of the older bundle, while the newer one waits for
-/// room in the queue. After the cut, it repeats both.
 #[tokio::test]
 async fn i08_a_repeated_bundle_leaves_no_older_retained_message() {
-    let (cloud, home) = (Mosquitto::start().await, Mosquitto::start().await);
-    let (line, mut way_home) = tokio::join!(Proxy::start(cloud.port()), Proxy::start(home.port()));
-    let config = TestConfig::between(line.url(), way_home.url());
-    let bridge = unpacker(config.binding("queue: { max_entries: 1 }")).await;
-    let mut subscriber = subscriber(home.port()).await;
-    take_down(&mut way_home).await;
-    line.stall_clients();
-    let [sent, _] = line.bytes();
-    let bundles = ["running", "stopped"].map(|state| {
-        let state = RawPublish::new("sensors/pump", state).retained();
-        RawPublish::new("bundles/all", packed([state]))
-    });
-    publish(cloud.port(), bundles).await;
-    let has_answered = async || (line.bytes()[0] > sent).then_some(());
-    wait_for("the first bundle is acknowledged", TIMEOUT, has_answered).await;
-    let received = "bridge_source_received_total";
-    bridge.until_metric(received, &[], 2).await;
-    line.cut(CutMode::Finish);
-    let has_reconnected = async || (line.connections() > 1).then_some(());
-    wait_for("the bridge reconnects", TIMEOUT, has_reconnected).await;
-    line.resume();
-    let last = packed([RawPublish::new("sensors/end", "end")]);
-    publish(cloud.port(), [RawPublish::new("bundles/all", last)]).await;
-    way_home.accept().await;
-
-    let mut states = Vec::new();
-    while states.last().is_none_or(|it| it != "end") {
-        states.push(subscriber.recv(TIMEOUT).await.unwrap().text().to_owned());
-    }
-    assert_eq!(states[states.len() - 2], "stopped", "{states:?}");
+    let bundle = |it: RawPublish| RawPublish::new("bundles/all", packed([it.retained()]));
+    expect_newer_message_last(unpacker, bundle).await;
 }
 
 #[tokio::test]

@@ -286,8 +286,10 @@ fn i08_a_retained_message_that_comes_again_does_not_stay_the_last_one_of_its_top
 }
 
 /// Whether `newer` is handed out again after a cut, behind the repeat of the acknowledged message `older`.
+/// The receiver retains all messages of `state/#`.
 fn follows(older: codec::RawPublish, newer: codec::RawPublish) -> bool {
     let mut talk = ClientHarness::new(Protocol::V5);
+    talk.client.treat_as_retained([&"state/#".parse().unwrap()]);
     let ticket = talk.matches(older.clone());
     talk.settles(ticket);
     talk.matches(newer.clone());
@@ -307,7 +309,16 @@ fn i08_a_repeated_bundle_does_not_stay_the_last_one_of_its_topic() {
     );
 }
 
-/// The client does not know that a binding has `retain: always`, or updates a row with the message.
+#[test]
+fn i08_a_repeated_message_that_the_receiver_retains_does_not_stay_the_last_one_of_its_topic() {
+    let state = |topic, qos, id| codec::RawPublish::new(topic, "on").qos(qos).id(id);
+    for qos in [1, 2] {
+        assert!(follows(state("state/a", 1, 1), state("state/a", qos, 2)));
+        assert!(!follows(state("state/a", 1, 1), state("state/b", qos, 2)));
+    }
+}
+
+/// The client does not know that a binding updates a row with the message.
 #[test]
 fn known_failure_a_repeated_message_without_the_retain_flag_stays_the_last_one_of_its_topic() {
     assert!(!follows(publish(1, 1), publish(1, 2)));
