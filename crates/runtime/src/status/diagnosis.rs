@@ -15,6 +15,7 @@ use super::trend::BindingTrend;
 use crate::delivery::lane::{LaneStatus, TOO_LARGE};
 use crate::delivery::order::FaultKind;
 use crate::delivery::refusals::Refusals;
+use crate::route::covered_outage::ArrivalRate;
 use crate::steps::RouteState;
 use crate::telemetry::ages::ClockReading;
 use crate::telemetry::condition::{BINDINGS, ConditionType as Type, RECENT, Symptom};
@@ -85,11 +86,15 @@ impl BindingFacts<'_> {
             .full_queue()
             .filter(|_| overflows || sending.is_some() || self.lane.is_slow);
         if full.is_none() {
+            let growth = match sending {
+                Some(_) => self.trend.growth_in_outage(),
+                None => self.trend.growth(),
+            };
             // Report a backlog only if no other symptom delays the binding. Otherwise the backlog
             // is just a consequence of that symptom.
             sending = sending.or_else(|| self.backlog());
             if let Some(symptom) = &mut sending {
-                symptom.full_in = self.full_in();
+                symptom.full_in = growth.and_then(|it| self.full_in(it.rate));
             }
         }
         let main = [
@@ -340,7 +345,7 @@ impl BindingFacts<'_> {
         })
     }
 
-    fn full_in(&self) -> Option<Duration> {
+    fn full_in(&self, rate: ArrivalRate) -> Option<Duration> {
         let mut usage = *self.usage;
         if let Some(room) = &mut usage.room {
             // Assume that the queues divide the free room in proportion to their current sizes.
@@ -348,7 +353,7 @@ impl BindingFacts<'_> {
             room.queue.entries /= queues;
             room.queue.bytes /= queues;
         }
-        covered_outage([(&self.spec.queue, &usage, self.trend.growth()?.rate)])
+        covered_outage([(&self.spec.queue, &usage, rate)])
     }
 
     fn full_queue(&self) -> Option<Symptom> {

@@ -109,15 +109,28 @@ impl BindingTrend {
         }
     }
 
-    /// The growth of the queue. A queue that has become shorter in the last seconds does not grow.
+    /// The growth of the queue in the last minute. A queue that has become shorter in the last seconds does not grow.
     pub(crate) fn growth(&self) -> Option<QueueGrowth> {
+        self.growth_since(Duration::ZERO)
+    }
+
+    /// The growth since the last verdict, if that is some seconds ago. On a slow line the queue is never empty,
+    /// and the time before an outage must not lower the rate during it.
+    pub(crate) fn growth_in_outage(&self) -> Option<QueueGrowth> {
+        let (now, _) = self.lengths.back()?;
+        let last_verdict = now.saturating_sub(self.verdicts.lasts(*now));
+        let (recent_at, _) = self.lengths.iter().nth_back(GROWTH_SAMPLES)?;
+        if last_verdict <= *recent_at {
+            self.growth_since(last_verdict)
+        } else {
+            self.growth()
+        }
+    }
+
+    fn growth_since(&self, since: Duration) -> Option<QueueGrowth> {
         let (now, last) = self.lengths.back()?;
-        let (recent_at, recent) = self.lengths.iter().nth_back(GROWTH_SAMPLES)?;
-        // On a slow line the queue is never empty. The time before an outage must not lower the rate during it.
-        let outage_began = now.saturating_sub(self.verdicts.lasts(*now));
-        let is_outage = outage_began <= *recent_at;
-        let mut lengths = self.lengths.iter();
-        let (began, first) = lengths.find(|(at, _)| !is_outage || *at >= outage_began)?;
+        let (_, recent) = self.lengths.iter().nth_back(GROWTH_SAMPLES)?;
+        let (began, first) = self.lengths.iter().find(|(at, _)| *at >= since)?;
         let by = Quantity {
             entries: last.entries.saturating_sub(first.entries),
             bytes: last.bytes.saturating_sub(first.bytes),
@@ -184,7 +197,19 @@ mod tests {
             },
             Duration::from_secs(1),
         );
-        assert_eq!(trend.growth().unwrap().rate, rate);
+        assert_eq!(trend.growth_in_outage().unwrap().rate, rate);
+    }
+
+    #[test]
+    fn a_queue_that_drains_in_large_steps_does_not_grow_between_them() {
+        let mut trend = BindingTrend::default();
+        for second in 0..30_u64 {
+            let (now, steps) = (Duration::from_secs(second), second / 10);
+            trend.verdicts.update(true, steps, now);
+            let entries = 1_000 + second - steps * 100;
+            trend.note_length(Quantity { entries, bytes: 0 }, now);
+        }
+        assert_eq!(trend.growth(), None);
     }
 
     #[test]
