@@ -10,29 +10,22 @@ use bridge_transport_kit::Roles;
 /// The notes for the routes that read from a broker on this machine.
 pub(super) fn notes(config: &Config) -> Vec<String> {
     let (mut sessions, mut routes, mut exactly_once) = (BTreeSet::new(), Vec::new(), Vec::new());
-    for route in config
-        .routes
-        .iter()
-        .filter(|_| config.shared_queue().is_none())
-    {
-        let info = config
-            .sessions
-            .get(&route.source)
-            .map(|it| it.info(Roles::SOURCE));
-        if let Some(info) = info.filter(|it| it.is_local) {
-            sessions.extend(
-                info.max_sync_delay
-                    .is_none()
-                    .then_some(route.source.as_str()),
-            );
+    for route in &config.routes {
+        let info = config.sessions.get(&route.source);
+        let Some(info) = info
+            .map(|it| it.info(Roles::SOURCE))
+            .filter(|it| it.is_local)
+        else {
+            continue;
+        };
+        let mut promises = (route.bindings.iter()).map(|it| Promise::of(config, route, it));
+        if promises.any(|it| it == Promise::ExactlyOnce) {
+            exactly_once.push(route.name.as_str());
+        }
+        if config.shared_queue().is_none() {
+            let has_default_delay = info.max_sync_delay.is_none();
+            sessions.extend(has_default_delay.then_some(route.source.as_str()));
             routes.extend(counts_duplicates(route).then_some(route.name.as_str()));
-            let mut promises = route
-                .bindings
-                .iter()
-                .map(|it| Promise::of(config, route, it));
-            if promises.any(|it| it == Promise::ExactlyOnce) {
-                exactly_once.push(route.name.as_str());
-            }
         }
     }
     let notes = [

@@ -184,3 +184,19 @@ fn a_two_way_route_in_a_pair_without_a_shared_queue_gets_a_warning() {
         assert_eq!(has_warning, is_warned, "{said}");
     }
 }
+
+#[cfg(feature = "postgres")]
+#[test]
+fn a_pair_with_a_shared_queue_is_told_what_a_power_cut_of_a_local_broker_means_for_qos_2() {
+    let text = "bridge: { id: plant-7 }
+data_dir: data
+store: { postgres: { url: 'postgres://bridge@db/bridge' } }
+sessions:
+  plant: { url: 'mqtt://localhost', client_id: plant-7, session_mode: exclusive }
+  cloud: { url: 'mqtt://cloud', client_id: plant-7-up, session_mode: exclusive }
+routes:
+  orders: { from: { session: plant, topics: [orders/#], qos: 2 }, bindings: { cloud: { session: cloud } } }
+";
+    let (said, _) = check(text.as_bytes());
+    assert!(said.contains("note: orders: a power cut takes"), "{said}");
+}
