@@ -236,9 +236,10 @@ impl RouteSpec {
         (self.bindings.iter()).any(|binding| self.steps_of(binding).next().is_some())
     }
 
-    /// Whether a binding retains messages that were not published as retained ones.
+    /// Whether a binding that gets new messages retains them, also if they lack the retain flag.
     pub fn retains_always(&self) -> bool {
-        (self.bindings.iter()).any(|binding| binding.retain == RetainPolicy::Always)
+        let mut fed = self.bindings.iter().filter(|binding| self.feeds(binding));
+        fed.any(|binding| binding.retain == RetainPolicy::Always)
     }
 
     /// The response topics that `binding` of this route carries, for requests that go the other way.

@@ -191,7 +191,7 @@ impl<C> Client<C> {
         self
     }
 
-    /// Names the filters whose messages the receiver retains, also if they lack the retain flag. If such a message
+    /// Names the filters whose messages the receiver retains, also if they lack the retain flag. If one of QoS 1
     /// is handed out a second time, the later ones of its topic are too, so that the newest one is the last (I08).
     pub fn treat_as_retained<'a>(&mut self, filters: impl IntoIterator<Item = &'a TopicFilter>) {
         self.always_retained = filters.into_iter().map(|filter| (filter, ())).collect();
@@ -754,9 +754,12 @@ impl<C> Client<C> {
             return ClientEvent::Message(publish, None);
         }
         let is_retained = |message: &&Message| {
-            message.retain
-                || !self.always_retained.matching(&message.topic).is_empty()
-                || (qos == QoS::AtLeastOnce && is_bundle(&message.payload))
+            let may_be_retained = || {
+                is_bundle(&message.payload)
+                    || !self.always_retained.matching(&message.topic).is_empty()
+            };
+            // Without the flag, another binding of the topic may have promised exactly once (I39).
+            message.retain || (qos == QoS::AtLeastOnce && may_be_retained())
         };
         let repeated = publish.content.as_ref().ok().filter(|_| dup);
         let retained = (repeated.filter(is_retained)).map(|it| self.digests.hash_one(&it.topic));

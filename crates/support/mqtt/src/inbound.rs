@@ -27,8 +27,8 @@
 //!
 //! A message that is not recognised is handed out again. Then all later retained messages of its
 //! topic must be handed out again too: otherwise the destination would keep the older message as
-//! the retained message of the topic. The same holds for the messages that the receiver retains
-//! without the flag, and for bundles, which can contain retained messages.
+//! the retained message of the topic. With QoS 1, the same holds for the messages that the receiver
+//! retains without the flag, and for bundles, which can contain retained messages.
 //! Other messages do not follow, because one repeat would then cause thousands of duplicates.
 
 use std::collections::{HashMap, VecDeque};
@@ -52,7 +52,8 @@ pub(crate) struct InboundPublish {
     pub(crate) dup: bool,
     /// A digest of the parts that make two messages equal.
     pub(crate) content: u64,
-    /// A digest of the topic, if the message has `dup`, and counts as retained: see the module.
+    /// A digest of the topic, if the message has `dup` and may end as a retained message: it has the retain flag,
+    /// or it has QoS 1 and is a bundle or [treated as retained](crate::Client::treat_as_retained).
     pub(crate) retained: Option<u64>,
     /// It is the repeat of a QoS 2 message whose PUBREC was sent. Such a message is no longer tracked here.
     pub(crate) was_answered: bool,

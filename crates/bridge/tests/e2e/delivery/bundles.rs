@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use bridge_core::bundle::{self, BundleReader};
 use bridge_core::{Message, Timestamp, Topic};
 use bridge_testkit::{
-    CutMode, Mosquitto, MosquittoBuilder, Proxy, RawClient, RawProperty, RawPublish, SeededRng,
-    TestConfig, wait_for,
+    Mosquitto, MosquittoBuilder, Proxy, RawClient, RawProperty, RawPublish, SeededRng, TestConfig,
+    wait_for,
 };
 
 use crate::fixture::{Bridge, Fixture, TIMEOUT, publish, subscriber, take_down};

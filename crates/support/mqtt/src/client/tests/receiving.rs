@@ -312,10 +312,12 @@ fn i08_a_repeated_bundle_does_not_stay_the_last_one_of_its_topic() {
 #[test]
 fn i08_a_repeated_message_that_the_receiver_retains_does_not_stay_the_last_one_of_its_topic() {
     let state = |topic, qos, id| codec::RawPublish::new(topic, "on").qos(qos).id(id);
-    for qos in [1, 2] {
-        assert!(follows(state("state/a", 1, 1), state("state/a", qos, 2)));
-        assert!(!follows(state("state/a", 1, 1), state("state/b", qos, 2)));
-    }
+    assert!(follows(state("state/a", 1, 1), state("state/a", 1, 2)));
+    assert!(!follows(state("state/a", 1, 1), state("state/b", 1, 2)));
+    assert!(
+        !follows(state("state/a", 1, 1), state("state/a", 2, 2)),
+        "QoS 2 arrives once"
+    );
 }
 
 /// The client does not know that a binding updates a row with the message.
