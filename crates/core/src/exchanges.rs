@@ -46,6 +46,8 @@ pub struct SourceExchange {
     id: ExchangeId,
     /// A digest of the broker and the message. It tells a repeat from another message with the same id.
     digest: u64,
+    /// Tells the copies of a message apart if the bindings get it again on purpose (I08). It is not stored.
+    copy: u8,
 }
 
 /// Counts the changes of [`Exchanges`].
@@ -100,6 +102,8 @@ enum RecordKind {
 #[derive(Debug, Default)]
 struct ReceivedRecord {
     digest: u64,
+    /// The [copy](SourceExchange::copy) that `queues` is about.
+    copy: u8,
     /// The queues that have stored the message.
     queues: Vec<QueueDigest>,
     /// The store has this record, or is writing it.
@@ -351,12 +355,21 @@ impl fmt::Debug for Exchanges {
     }
 }
 
+// === impl ReceivedRecord ===
+
+impl ReceivedRecord {
+    const fn exchange(&self, id: ExchangeId) -> SourceExchange {
+        let (digest, copy) = (self.digest, self.copy);
+        SourceExchange { id, digest, copy }
+    }
+}
+
 // === impl ExchangeTable ===
 
 impl ExchangeTable {
     fn record_of(&mut self, exchange: SourceExchange) -> Option<&mut ReceivedRecord> {
         let record = self.received.get_mut(&exchange.id);
-        record.filter(|it| it.digest == exchange.digest)
+        record.filter(|it| (it.digest, it.copy) == (exchange.digest, exchange.copy))
     }
 
     fn of_entry(&self, entry: EntryKey) -> Option<(ExchangeId, SentRecord)> {

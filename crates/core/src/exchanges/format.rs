@@ -28,6 +28,7 @@ impl SourceExchange {
         Ok(Self {
             id: decode_id(reader)?,
             digest: reader.u64()?,
+            copy: 0,
         })
     }
 
@@ -42,9 +43,8 @@ impl SourceExchange {
 pub(super) fn snapshot(table: &ExchangeTable) -> Vec<u8> {
     let mut out = Vec::new();
     for (&id, record) in &table.received {
-        let digest = record.digest;
         for queue in &record.queues {
-            SourceExchange { id, digest }.encode_stored(*queue, &mut out);
+            record.exchange(id).encode_stored(*queue, &mut out);
         }
     }
     for (id, record) in table.sent.iter().filter(|(_, it)| it.entry.is_some()) {
@@ -74,8 +74,9 @@ pub(super) fn apply(table: &mut ExchangeTable, bytes: &[u8]) -> Result<(), Decod
         let (kind, id) = (reader.u8()?, decode_id(&mut reader)?);
         match kind {
             STORED => {
-                let digest = reader.u64()?;
-                table.load_stored(SourceExchange { id, digest }, QueueDigest(reader.u64()?));
+                let (digest, copy) = (reader.u64()?, 0);
+                let exchange = SourceExchange { id, digest, copy };
+                table.load_stored(exchange, QueueDigest(reader.u64()?));
             }
             RELEASED => drop(table.received.remove(&id)),
             PUBLISHED | ACCEPTED => {

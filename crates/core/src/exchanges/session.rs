@@ -134,7 +134,9 @@ impl SessionExchanges {
         let (id, Some(mut table)) = (self.id(packet_id), self.table()) else {
             return false;
         };
-        let known = table.record_of(SourceExchange { id, digest });
+        let known = table.received.get_mut(&id).filter(|it| it.digest == digest);
+        // The earlier copy may still wait for room in a queue. Its write must not count for this one.
+        let copy = known.as_ref().map_or(0, |it| it.copy.wrapping_add(1));
         if let Some(record) = known.filter(|_| may_repeat) {
             record.is_inherited = false;
             return true;
@@ -142,6 +144,7 @@ impl SessionExchanges {
         table.remove_received(id);
         let record = ReceivedRecord {
             digest,
+            copy,
             ..ReceivedRecord::default()
         };
         table.received.insert(id, record);
@@ -156,8 +159,7 @@ impl SessionExchanges {
     /// The exchange of the message that has [arrived](Self::arrived) with this packet id.
     pub fn received(&self, packet_id: u16) -> Option<SourceExchange> {
         let id = self.id(packet_id);
-        let digest = self.table()?.received.get(&id)?.digest;
-        Some(SourceExchange { id, digest })
+        Some(self.table()?.received.get(&id)?.exchange(id))
     }
 
     /// The broker has sent the PUBREL. Returns the change that has to be saved before the PUBCOMP, because the

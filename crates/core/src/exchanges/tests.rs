@@ -59,6 +59,19 @@ fn i39_a_repeat_needs_dup_and_the_same_message_from_the_same_broker() {
 }
 
 #[test]
+fn i08_the_write_of_a_first_copy_does_not_count_for_a_message_that_is_handed_out_again() {
+    for (may_repeat, is_stored) in [(true, true), (false, false)] {
+        let (all, session) = start(&[]);
+        session.arrived(7, &message("a"), false);
+        let first = session.received(7).unwrap();
+        session.arrived(7, &message("a"), may_repeat);
+        all.mark_stored(first, entry(0).queue);
+        let second = session.received(7).unwrap();
+        assert_eq!(all.is_stored(second, entry(0).queue), is_stored);
+    }
+}
+
+#[test]
 fn i39_a_pubcomp_waits_for_the_store_only_if_that_has_the_packet_id() {
     let (all, session) = start(&[]);
     for packet_id in [1, 2] {

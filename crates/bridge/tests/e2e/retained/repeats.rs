@@ -46,3 +46,13 @@ async fn i08_a_binding_that_retains_every_message_ends_with_the_newer_of_two_rep
     let start = async |config: TestConfig| Bridge::start(&config.binding("retain: always")).await;
     expect_newer_message_last(start, identity).await;
 }
+
+#[tokio::test]
+async fn i08_a_retained_message_of_qos_2_that_waits_for_room_follows_an_older_repeated_one() {
+    let as_published = |it: RawPublish| {
+        let qos = if it.text() == "running" { 1 } else { 2 };
+        it.retained().qos(qos)
+    };
+    let start = async |config: TestConfig| Bridge::start(&config).await;
+    expect_newer_message_last(start, as_published).await;
+}

@@ -326,6 +326,19 @@ fn known_failure_a_repeated_message_without_the_retain_flag_stays_the_last_one_o
     assert!(!follows(publish(1, 1), publish(1, 2)));
 }
 
+/// A broker does not repeat a message of QoS 0, so nothing can follow the older message.
+#[test]
+fn known_failure_a_repeated_message_follows_a_newer_one_of_qos_0() {
+    let mut talk = ClientHarness::new(Protocol::V5);
+    let older = publish(1, 1).retained();
+    let ticket = talk.matches(older.clone());
+    talk.settles(ticket);
+    talk.receives(publish(0, 0).retained());
+    talk.resume();
+    let repeat = talk.receives(again(older));
+    assert!(matches!(repeat, ClientEvent::Message(..)));
+}
+
 #[test]
 fn i08_a_newer_message_follows_a_repeated_one_once_also_after_further_cuts() {
     // The newer message, and whether it is settled before the first cut.
