@@ -372,8 +372,12 @@ impl StatusReader {
             let source = sources.get_mut(&route.source);
             let trend = memory.trends.entry(key.clone()).or_default();
             let reads = source.is_some() && route.feeds(spec);
-            let buffered = throttles.get(&spec.sink).copied();
-            trend.update(&lane, usage.queue, reads, buffered, now.monotonic);
+            // With a rate limit, the buffered messages and one more wait in the sink. If more are in flight, the
+            // destination has not answered some of them. Bundles go to the sink one at a time.
+            let buffered = throttles.get(&spec.sink);
+            let awaits_turn =
+                buffered.is_some_and(|it| spec.bundling().is_some() || lane.in_flight <= it + 1);
+            trend.update(&lane, usage.queue, reads, awaits_turn, now.monotonic);
             let link = status.sinks.get(&spec.sink);
             let facts = BindingFacts {
                 key: &key,

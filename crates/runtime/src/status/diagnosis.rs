@@ -88,7 +88,7 @@ impl BindingFacts<'_> {
         if full.is_none() {
             let growth = match sending {
                 Some(_) => self.trend.growth_in_outage(),
-                None => self.trend.growth(),
+                None => self.trend.growth().filter(|it| it.is_recent),
             };
             // Report a backlog only if no other symptom delays the binding. Otherwise the backlog
             // is just a consequence of that symptom.

@@ -54,20 +54,16 @@ pub(crate) struct QueueGrowth {
 impl BindingTrend {
     /// Notes the present state. `reads` is false while the binding gets no new messages, because it
     /// is retired or its source is on standby.
-    /// `throttled` is set while messages wait for a limit of the destination's session, and says how
-    /// many the session has buffered.
+    /// `awaits_turn` is true while its messages wait for a limit of the session, which is no stall.
     pub(crate) fn update(
         &mut self,
         lane: &LaneStatus,
         queue: Quantity,
         reads: bool,
-        throttled: Option<u64>,
+        awaits_turn: bool,
         now: Duration,
     ) {
         let activity = &lane.activity;
-        // With a rate limit, the buffered messages and one more wait in the sink, which is no stall. If
-        // more are in flight, the destination has not answered some of them.
-        let awaits_turn = throttled.is_some_and(|buffered| lane.in_flight <= buffered + 1);
         let may_send = lane.paused.is_none() && lane.phase != LanePhase::LinkDown && !awaits_turn;
         self.overflowing.update(lane.waits_for_room, 0, now);
         self.sending

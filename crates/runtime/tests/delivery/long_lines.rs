@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bridge_core::{BoxFuture, OrderBy, QoS, Topic};
+use bridge_core::{BatchLimits, BoxFuture, OrderBy, QoS, Template, Topic, bundle};
 use bridge_runtime::{BindingSpec, ConditionType, DeliveryMode};
 use bridge_runtime_fixture::{Fixture, Setup, name, wait_until};
 use bridge_testkit::{
@@ -426,6 +426,40 @@ async fn connections_that_wait_long_for_their_bandwidth_are_not_stalled() {
         (world.fixture.source).arrive_with("t", |it| it.payload = vec![0; 1_000].into());
     }
     assert!(world.limit(0).await.contains("limits.bandwidth"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_backlog_of_bundles_that_waits_for_its_bandwidth_is_neither_stalled_nor_filling_up() {
+    let session = |it: &mut SessionConfig| it.limits.bandwidth = NonZeroU64::new(200);
+    let binding = |it: &mut BindingSpec| {
+        let topic = (bundle::TOPIC_PARAMETER.to_owned(), Template::literal("b"));
+        it.envelope.parameters.push(topic);
+        it.envelope.batch = Some(BatchLimits {
+            max_messages: 20,
+            max_bytes: 1 << 20,
+            linger: Duration::from_secs(1),
+        });
+    };
+    let mut world = LongLine::start(accepting(), session, binding).await;
+    let mut random = SeededRng::new(1);
+    let mut arrive = |fixture: &Fixture| {
+        let payload: Vec<_> = (0..100)
+            .map(|_| u8::try_from(random.below(256)).unwrap())
+            .collect();
+        (fixture.source).arrive_with("t", |it| it.payload = payload.clone().into());
+    };
+    (0..200).for_each(|_| arrive(&world.fixture));
+    sleep(Duration::from_secs(10)).await;
+    world.line.accept().await;
+    sleep(Duration::from_secs(30)).await;
+    for _ in 0..60 {
+        arrive(&world.fixture);
+        sleep(Duration::from_secs(1)).await;
+        for condition in world.fixture.runtime.overview().check().conditions {
+            assert_eq!(condition.kind, ConditionType::CatchingUp, "{condition:?}");
+            assert!(!condition.summary.contains("will be full"), "{condition:?}");
+        }
+    }
 }
 
 #[tokio::test(start_paused = true)]
