@@ -1,29 +1,31 @@
-//! What `check` says about a source that loses its power together with the bridge. These are no warnings, because
+//! What `check` says about a broker that loses its power together with the bridge. These are no warnings, because
 //! a file cannot say whether the machine has a battery.
 
 use std::collections::BTreeSet;
 
-use bridge_runtime::RouteSpec;
+use bridge_core::Name;
+use bridge_runtime::{BindingSpec, RouteSpec};
 use bridge_service::{Config, Promise};
 use bridge_transport_kit::Roles;
 
-/// The notes for the routes that read from a broker on this machine.
+/// The notes for the routes with a broker on this machine.
 pub(super) fn notes(config: &Config) -> Vec<String> {
     let (mut sessions, mut routes, mut exactly_once) = (BTreeSet::new(), Vec::new(), Vec::new());
+    let local = |name: &Name| {
+        let info = config.sessions.get(name)?.info(Roles::SOURCE);
+        info.is_local.then_some(info)
+    };
     for route in &config.routes {
-        let info = config.sessions.get(&route.source);
-        let Some(info) = info
-            .map(|it| it.info(Roles::SOURCE))
-            .filter(|it| it.is_local)
-        else {
-            continue;
+        let source = local(&route.source);
+        let is_at_risk = |binding: &BindingSpec| {
+            (source.is_some() || local(&binding.sink).is_some())
+                && Promise::of(config, route, binding) == Promise::ExactlyOnce
         };
-        let mut promises = (route.bindings.iter()).map(|it| Promise::of(config, route, it));
-        if promises.any(|it| it == Promise::ExactlyOnce) {
+        if route.bindings.iter().any(is_at_risk) {
             exactly_once.push(route.name.as_str());
         }
-        if config.shared_queue().is_none() {
-            let has_default_delay = info.max_sync_delay.is_none();
+        if let Some(source) = source.filter(|_| config.shared_queue().is_none()) {
+            let has_default_delay = source.max_sync_delay.is_none();
             sessions.extend(has_default_delay.then_some(route.source.as_str()));
             routes.extend(counts_duplicates(route).then_some(route.name.as_str()));
         }

@@ -197,6 +197,11 @@ sessions:
 routes:
   orders: { from: { session: plant, topics: [orders/#], qos: 2 }, bindings: { cloud: { session: cloud } } }
 ";
-    let (said, _) = check(text.as_bytes());
-    assert!(said.contains("note: orders: a power cut takes"), "{said}");
+    let remote = text.replace("localhost", "plant");
+    let local_destination = remote.replace("//cloud", "//localhost");
+    for (text, is_told) in [(text, true), (&local_destination, true), (&remote, false)] {
+        let (said, _) = check(text.as_bytes());
+        let has_note = said.contains("note: orders: a power cut takes");
+        assert_eq!(has_note, is_told, "{said}");
+    }
 }
