@@ -164,6 +164,8 @@ pub(crate) struct ProblemResponse {
     pub(crate) detail: String,
     /// The field of the request that is wrong.
     pub(crate) field: Option<String>,
+    /// The line of the body that is wrong, from 1.
+    pub(crate) line: Option<usize>,
     /// The seconds to wait before the request may be sent again.
     #[serde(skip)]
     pub(crate) retry_after: Option<u64>,
@@ -202,6 +204,14 @@ impl ClientError {
         }
     }
 
+    /// The line of the body that the bridge has refused, from 1.
+    pub(crate) fn line(&self) -> Option<usize> {
+        match self {
+            Self::Refused { problem, .. } => problem.line,
+            _ => None,
+        }
+    }
+
     /// How long to wait before the next try, if the bridge is only busy with requests of others.
     pub(crate) fn retry_when_free(&self) -> Option<Duration> {
         match self {
@@ -219,12 +229,12 @@ impl ClientError {
             Self::Connect { .. } => Some(
                 "does a bridge run there? Its log shows the address: search it for admin_listening. \
                  With a shared queue, ask another replica with --url. \
-                 With a journal, `dead-letters` reads with --data-dir and changes with --offline"
+                 With a journal, dead letters can be read with --data-dir, and redriven or deleted with --offline"
                     .to_owned(),
             ),
             Self::Socket { .. } if self.is_unanswered() => Some(
                 "start the bridge, or use the file that it runs with. With a shared queue, ask \
-                 another replica with --url. With a journal, `dead-letters` reads with --data-dir and changes with --offline"
+                 another replica with --url. With a journal, dead letters can be read with --data-dir, and redriven or deleted with --offline"
                     .to_owned(),
             ),
             Self::Socket { .. } => {

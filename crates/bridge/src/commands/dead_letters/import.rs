@@ -18,7 +18,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use crate::args::RemoteArgs;
-use crate::client::{AdminClient, remote};
+use crate::client::{AdminClient, ClientError, remote};
 use crate::exit;
 use crate::output::{self, Column, Text, format};
 
@@ -143,8 +143,18 @@ impl Batch {
             return Ok(());
         };
         let response = send_when_free(client, text.into()).await;
-        let response = response
-            .with_context(|| format!("the import of lines {first} to {last} was not confirmed"))?;
+        let response = response.map_err(|error| {
+            let refused = error.downcast_ref().and_then(ClientError::line);
+            match refused.and_then(|line| numbers.get(line.checked_sub(1)?)) {
+                Some(line) => error.context(format!(
+                    "line {line} is not valid, so lines {first} to {last} were not imported \
+                     (an import takes the lines of `dead-letters export`)"
+                )),
+                None => error.context(format!(
+                    "the import of lines {first} to {last} was not confirmed"
+                )),
+            }
+        })?;
         summary.requested += numbers.len() as u64;
         // The batch has no empty lines, so there is one result for each of its lines.
         for (result, line) in response.results.into_iter().zip(numbers) {

@@ -111,8 +111,10 @@ async fn what_is_exported_is_imported_again_also_out_of_the_folder(deployment: D
         "{}",
         imported.out
     );
-    let imported = run(&import, &[], b"{}\n").await;
+    let imported = run(&import, &[], format!("\n{elsewhere}\n{{}}\n").as_bytes()).await;
     assert_eq!(imported.code, 1, "{}", imported.all());
+    let refusal = "line 3 is not valid, so lines 2 to 3 were not imported";
+    assert_says(&imported.err, &[refusal, "missing field"]);
     env.bridge.stop().await;
 }
 in_both_deployments!(gate_single: what_is_exported_is_imported_again_also_out_of_the_folder);

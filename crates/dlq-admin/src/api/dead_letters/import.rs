@@ -163,7 +163,7 @@ impl ImportLine {
             base64("payload", &self.payload)?,
         );
         if (self.payload_text).is_some_and(|text| text.as_bytes() != message.payload) {
-            let detail = "it differs from `payload`; write the new payload there as base64, and remove `payload_text`";
+            let detail = "the text differs from `payload`; write the new payload into `payload` as base64, and remove `payload_text`";
             return Err(Problem::new(ProblemKind::Invalid, detail).field("payload_text"));
         }
         message.qos = qos(self.qos)?;
