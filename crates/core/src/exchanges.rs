@@ -46,8 +46,8 @@ pub struct SourceExchange {
     id: ExchangeId,
     /// A digest of the broker and the message. It tells a repeat from another message with the same id.
     digest: u64,
-    /// Tells the copies of a message apart if the bindings get it again on purpose (I08). It is not stored.
-    copy: u8,
+    /// [`ExchangeTable::generation`] when the record was made. It is not stored.
+    generation: u32,
 }
 
 /// Counts the changes of [`Exchanges`].
@@ -102,8 +102,7 @@ enum RecordKind {
 #[derive(Debug, Default)]
 struct ReceivedRecord {
     digest: u64,
-    /// The [copy](SourceExchange::copy) that `queues` is about.
-    copy: u8,
+    generation: u32,
     /// The queues that have stored the message.
     queues: Vec<QueueDigest>,
     /// The store has this record, or is writing it.
@@ -136,6 +135,10 @@ struct ExchangeTable {
     permitted: ChangeNumber,
     /// Rises each time that the store drops the records, because another replica may change them.
     epoch: u64,
+    /// Rises when an equal message with the same packet id stops being a repeat: the source has lost its session,
+    /// or the bindings get a message again on purpose (I08). The earlier message may still wait for room in a
+    /// queue, and its write must not count for the later one.
+    generation: u32,
     is_loaded: bool,
     is_shared: bool,
     /// See [`Exchanges::note_gap`].
@@ -249,7 +252,7 @@ impl Exchanges {
         (table.latest, table.saved, table.permitted) =
             (before.latest, before.latest, before.latest);
         (table.store, table.is_shared) = (before.store, before.is_shared);
-        table.epoch = before.epoch + 1;
+        (table.epoch, table.generation) = (before.epoch + 1, before.generation);
         before.sessions.into_iter().for_each(Waker::wake);
     }
 
@@ -359,8 +362,11 @@ impl fmt::Debug for Exchanges {
 
 impl ReceivedRecord {
     const fn exchange(&self, id: ExchangeId) -> SourceExchange {
-        let (digest, copy) = (self.digest, self.copy);
-        SourceExchange { id, digest, copy }
+        SourceExchange {
+            id,
+            digest: self.digest,
+            generation: self.generation,
+        }
     }
 }
 
@@ -369,7 +375,7 @@ impl ReceivedRecord {
 impl ExchangeTable {
     fn record_of(&mut self, exchange: SourceExchange) -> Option<&mut ReceivedRecord> {
         let record = self.received.get_mut(&exchange.id);
-        record.filter(|it| (it.digest, it.copy) == (exchange.digest, exchange.copy))
+        record.filter(|it| it.exchange(exchange.id) == exchange)
     }
 
     fn of_entry(&self, entry: EntryKey) -> Option<(ExchangeId, SentRecord)> {
@@ -381,6 +387,7 @@ impl ExchangeTable {
         let record = self.received.entry(exchange.id).or_default();
         if std::mem::replace(&mut record.digest, exchange.digest) != exchange.digest {
             record.queues.clear();
+            record.generation = self.generation;
         }
         record.queues.push(queue);
         (record.is_written, record.is_inherited) = (true, true);

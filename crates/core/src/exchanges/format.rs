@@ -28,7 +28,7 @@ impl SourceExchange {
         Ok(Self {
             id: decode_id(reader)?,
             digest: reader.u64()?,
-            copy: 0,
+            generation: 0,
         })
     }
 
@@ -74,8 +74,12 @@ pub(super) fn apply(table: &mut ExchangeTable, bytes: &[u8]) -> Result<(), Decod
         let (kind, id) = (reader.u8()?, decode_id(&mut reader)?);
         match kind {
             STORED => {
-                let (digest, copy) = (reader.u64()?, 0);
-                let exchange = SourceExchange { id, digest, copy };
+                let (digest, generation) = (reader.u64()?, 0);
+                let exchange = SourceExchange {
+                    id,
+                    digest,
+                    generation,
+                };
                 table.load_stored(exchange, QueueDigest(reader.u64()?));
             }
             RELEASED => drop(table.received.remove(&id)),

@@ -118,6 +118,9 @@ impl SessionExchanges {
     /// The broker has no session, so it repeats no message.
     pub fn forget_received(&self) {
         self.remove_received_if(|_| true);
+        if let Some(mut table) = self.table() {
+            table.generation = table.generation.wrapping_add(1);
+        }
     }
 
     /// The broker sends a new message. So it has repeated all unfinished ones, and the other inherited records
@@ -135,16 +138,17 @@ impl SessionExchanges {
             return false;
         };
         let known = table.received.get_mut(&id).filter(|it| it.digest == digest);
-        // The earlier copy may still wait for room in a queue. Its write must not count for this one.
-        let copy = known.as_ref().map_or(0, |it| it.copy.wrapping_add(1));
-        if let Some(record) = known.filter(|_| may_repeat) {
-            record.is_inherited = false;
-            return true;
+        if let Some(record) = known {
+            if may_repeat {
+                record.is_inherited = false;
+                return true;
+            }
+            table.generation = table.generation.wrapping_add(1);
         }
         table.remove_received(id);
         let record = ReceivedRecord {
             digest,
-            copy,
+            generation: table.generation,
             ..ReceivedRecord::default()
         };
         table.received.insert(id, record);

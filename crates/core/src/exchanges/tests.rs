@@ -72,6 +72,38 @@ fn i08_the_write_of_a_first_copy_does_not_count_for_a_message_that_is_handed_out
 }
 
 #[test]
+fn i39_the_write_of_a_message_from_a_lost_session_does_not_count_for_an_equal_new_one() {
+    let (all, session) = start(&[]);
+    session.arrived(7, &message("on"), false);
+    let old = session.received(7).unwrap();
+    session.forget_received();
+    session.arrived(7, &message("on"), false);
+    assert!(!all.begin_storing(old));
+    all.mark_stored(old, entry(0).queue);
+    assert!(!all.is_stored(session.received(7).unwrap(), entry(0).queue));
+}
+
+#[test]
+fn i39_a_message_in_memory_keeps_its_exchange_when_the_store_reads_the_records_again() {
+    let (all, session) = start(&[]);
+    session.forget_received();
+    for packet_id in [7, 8] {
+        session.arrived(packet_id, &message("a"), false);
+    }
+    store(&all, &session, 7);
+    let before = [7, 8].map(|id| session.received(id));
+    let saved = all.snapshot().0;
+    all.unload();
+    all.load(&saved).unwrap();
+    all.finish_loading(|_| true);
+    let session = connect(&all, "broker");
+    for packet_id in [7, 8] {
+        session.arrived(packet_id, &message("a"), true);
+    }
+    assert_eq!([7, 8].map(|id| session.received(id)), before);
+}
+
+#[test]
 fn i39_a_pubcomp_waits_for_the_store_only_if_that_has_the_packet_id() {
     let (all, session) = start(&[]);
     for packet_id in [1, 2] {

@@ -209,6 +209,13 @@ mod tests {
     }
 
     #[test]
+    fn known_failure_a_queue_that_grows_slowly_does_not_grow_after_each_bundle() {
+        let length = |second: u64| 1_000 + second * 24 - second / 6 * 100;
+        assert!(growth((0..=29).map(length)).is_some());
+        assert_eq!(growth((0..=30).map(length)), None);
+    }
+
+    #[test]
     fn a_queue_whose_length_only_varies_has_not_grown_recently() {
         let is_recent = |last| growth([0, 3, 4, 3, 3, 3, 3, last]).unwrap().is_recent;
         assert!(!is_recent(4) && is_recent(5));
