@@ -451,7 +451,12 @@ async fn a_backlog_of_bundles_that_waits_for_its_bandwidth_is_neither_stalled_no
     (0..200).for_each(|_| arrive(&world.fixture));
     sleep(Duration::from_secs(10)).await;
     world.line.accept().await;
-    sleep(Duration::from_secs(30)).await;
+    world.writer.reconnect_now();
+    // Each check notes the length of the queue, and a running bridge checks once a second.
+    for _ in 0..30 {
+        world.fixture.runtime.overview().check();
+        sleep(Duration::from_secs(1)).await;
+    }
     for _ in 0..60 {
         arrive(&world.fixture);
         sleep(Duration::from_secs(1)).await;

@@ -368,7 +368,7 @@ async fn a_failed_request_is_explained_without_showing_the_token(deployment: Dep
         &gone.err,
         &[
             "With a shared queue, ask another replica",
-            "`dead-letters` reads with --data-dir",
+            "dead letters can be read with --data-dir",
         ],
     );
 }
