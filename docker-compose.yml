@@ -1,5 +1,9 @@
 # The broker of a plant, a broker in the cloud, and two replicas of the bridge between them, which share one
-# configuration file. Start them; the first time, this builds the image of the bridge:
+# configuration file. Make the two secrets once, in a file that only you can read:
+#
+#     (umask 077; printf 'ADMIN_TOKEN=%s\nLEASE_PASSWORD=%s\n' $(openssl rand -hex 32) $(openssl rand -hex 32) > .env)
+#
+# Start the containers; the first time, this builds the image of the bridge:
 #
 #   $ docker compose up --wait
 #
@@ -25,15 +29,14 @@
 #   $ docker compose exec cloud mosquitto_sub -i reader -c -q 1 -t 'plants/#' -v -C 1
 #   plants/7/sensors/boiler 22.0
 #
-# Each replica has its own page: http://127.0.0.1:8081 and http://127.0.0.1:8082. The token is `only-for-this-sample`.
+# Each replica has its own page: http://127.0.0.1:8081 and http://127.0.0.1:8082. The token is in `.env`.
 #
 # Only the replica that holds the lease in PostgreSQL reads for the route `alarms`. Stop it, and the other one takes over.
 #
 # To watch the replicas with Prometheus and Grafana as well, run `docker compose --profile monitoring up --wait`.
 # After a change of the sources, add `--build`.
 #
-# The passwords are only for this sample. The connections between the containers are not encrypted, so use this on one
-# machine only.
+# The brokers need no login, and the connections between the containers are not encrypted. So use this on one machine only.
 
 # The names of the volumes begin with this name. With another one, Compose would start with empty volumes.
 name: bridge
@@ -77,7 +80,7 @@ services:
     environment:
       POSTGRES_USER: bridge
       POSTGRES_DB: bridge
-      POSTGRES_PASSWORD: &lease-password "${LEASE_PASSWORD:-only-for-this-sample}"
+      POSTGRES_PASSWORD: &lease-password "${LEASE_PASSWORD:?see the top of docker-compose.yml}"
     # The image starts as root to change the owner of the data folder, and then switches to the user postgres.
     cap_drop: [ALL]
     cap_add: [CHOWN, DAC_OVERRIDE, FOWNER, SETGID, SETUID]
@@ -99,6 +102,7 @@ services:
     # the same when the container is created again. A persistent session needs that.
     hostname: bridge-a
     environment:
+      ADMIN_TOKEN: "${ADMIN_TOKEN:?see the top of docker-compose.yml}"
       LEASE_PASSWORD: *lease-password
     user: "65532:65532"
     read_only: true
@@ -134,6 +138,7 @@ services:
     build: .
     hostname: bridge-b
     environment:
+      ADMIN_TOKEN: "${ADMIN_TOKEN:?see the top of docker-compose.yml}"
       LEASE_PASSWORD: *lease-password
     user: "65532:65532"
     read_only: true

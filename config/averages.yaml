@@ -5,7 +5,7 @@ archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:
   plant: { url: "mqtt://localhost:1883", client_id: plant-7-averages }
-  cloud: { url: "mqtt://localhost:1884", client_id: plant-7-up }
+  cloud: { url: "mqtt://localhost:1884", client_id: plant-7-averages-up }
 
 routes:
   averages:                             # sensors/boiler  {"value": 21.5, "time": SECONDS_SINCE_1970}

@@ -10,11 +10,11 @@ monitor: { listen: "127.0.0.1:9090" }
 admin: { listen: "127.0.0.1:8080", token: "${ADMIN_TOKEN}" }
 
 sessions:
-  plant: { url: "mqtt://localhost:1883", client_id: plant-7 }
+  plant: { url: "mqtt://localhost:1883", client_id: plant-7-local }
   cloud:
     url: ["mqtts://one.example.com", "mqtts://two.example.com"]
     fail_back: 10m
-    client_id: plant-7-up
+    client_id: plant-7-remote
     username: plant-7
     # In production, use password_file: the bridge reads the file again when it changes.
     password: "${CLOUD_PASSWORD}"

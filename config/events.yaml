@@ -5,8 +5,8 @@ archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:
   # The broker publishes the will, a retained 0, when the bridge dies.
-  plant: { url: "mqtt://localhost:1883", client_id: plant-7, will: { topic: bridge/uplink } }
-  cloud: { url: "mqtt://localhost:1884", client_id: plant-7-up }
+  plant: { url: "mqtt://localhost:1883", client_id: plant-7-events, will: { topic: bridges/plant-7/uplink } }
+  cloud: { url: "mqtt://localhost:1884", client_id: plant-7-events-up }
   chat: { url: "${WEBHOOK_URL:-http://localhost:8065/hooks/alarms}" }
   events: { url: "bridge://events" }
 
@@ -27,9 +27,9 @@ routes:
   # A retained 1 or 0 at the local broker.
   uplink:
     from: { session: events, topics: ["sessions/cloud"] }
-    bindings: { plant: { session: plant, topic: bridge/uplink } }
+    bindings: { plant: { session: plant, topic: bridges/plant-7/uplink } }
 
-  # A copy of each new dead letter, for example on bridge/dead-letters/telemetry/cloud/sensors/boiler.
+  # A copy of each new dead letter, for example on bridges/plant-7/dead-letters/telemetry/cloud/sensors/boiler.
   refused:
     from: { session: events, topics: ["dead-letters/#"] }
-    bindings: { plant: { session: plant, topic: "bridge/{topic}" } }
+    bindings: { plant: { session: plant, topic: "bridges/plant-7/{topic}" } }

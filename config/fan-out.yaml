@@ -6,7 +6,7 @@ data_dir: ./fan-out-data
 archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:
-  plant: { url: "mqtt://localhost:1883", client_id: plant-7 }
+  plant: { url: "mqtt://localhost:1883", client_id: plant-7-fan-out }
   cloud: { url: "mqtt://localhost:1884", client_id: plant-7-cloud }
   historian: { url: "mqtt://localhost:1885", client_id: plant-7-historian }
   dashboard: { url: "mqtt://localhost:1886", client_id: plant-7-dashboard }

@@ -5,7 +5,7 @@ data_dir: ./redis-data
 archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:
-  plant: { url: "mqtt://localhost:1883", client_id: plant-7 }
+  plant: { url: "mqtt://localhost:1883", client_id: plant-7-redis }
   redis:
     url: redis://localhost:6379/0       # rediss:// is TLS
     # username: plant-7

@@ -190,6 +190,8 @@ pub(crate) enum AuthError {
     Anonymous,
     /// Its token is wrong.
     WrongToken,
+    /// Its token is that of a published example.
+    PublishedToken,
     /// Its cookie is not valid, or its page session has ended.
     NoLogin,
     /// Its role does not allow the request.
@@ -266,7 +268,7 @@ impl TokenEntry {
             event = "admin_token_unusable",
             error = %why,
             name = self.settings.name,
-            "this token and its page sessions are refused until its file has a valid token again"
+            "this token and its page sessions are refused until it is replaced by a valid one"
         );
     }
 
@@ -286,9 +288,13 @@ impl Auth {
     /// Accepts these tokens. If two of them are the same, the first one counts.
     pub(crate) fn open(tokens: &[NamedToken], clock: Arc<dyn Clock>) -> Result<Self, FileError> {
         let auth = Self::closed(clock);
-        let credentials = tokens.iter().map(TokenEntry::open);
-        let credentials = credentials.map(|entry| entry.current().map(|_| entry));
-        *auth.credentials.lock() = credentials.collect::<Result<_, _>>()?;
+        for entry in tokens.iter().map(TokenEntry::open) {
+            match entry.current() {
+                // The check of the file warns of this. It must not stop the delivery after an upgrade.
+                Ok(_) | Err(FileError::PublishedToken) => auth.credentials.lock().push(entry),
+                Err(error) => return Err(error),
+            }
+        }
         Ok(auth)
     }
 
@@ -484,7 +490,11 @@ impl Auth {
             if let Some(not_logged) = wrong.not_logged {
                 tracing::warn!(target: "audit", event = "login_failed", peer = %address, not_logged, "a wrong token");
             }
-            AuthError::WrongToken
+            if Token::parse(presented).is_ok_and(|token| token.is_published()) {
+                AuthError::PublishedToken
+            } else {
+                AuthError::WrongToken
+            }
         })
     }
 }

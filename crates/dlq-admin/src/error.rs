@@ -9,6 +9,10 @@ pub(crate) const MIN_TOKEN_LENGTH: usize = 16;
 /// A longer token does not fit into a header.
 pub(crate) const MAX_TOKEN_LENGTH: usize = 4096;
 
+/// Why a token of an example is refused, and what to do.
+pub(crate) const PUBLISHED: &str = "this token is from a published example, so it lets nobody in";
+pub(crate) const OWN_TOKEN: &str = "create one with `(umask 077; openssl rand -hex 32 > admin.token)`, and name that file in `token_file`";
+
 /// Why a listener cannot start.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
@@ -37,6 +41,9 @@ pub enum FileError {
     /// The file contains no valid token.
     #[error("the token file cannot be used: {0}")]
     Token(InvalidToken),
+    /// The token is in the documentation of an earlier release.
+    #[error("{PUBLISHED}; {OWN_TOKEN}")]
+    PublishedToken,
 }
 
 /// Why a text is not a valid token.

@@ -12,6 +12,7 @@ use utoipa::ToSchema;
 
 use crate::audit::NotRecorded;
 use crate::auth::AuthError;
+use crate::error::FileError;
 
 /// The media type of RFC 9457.
 pub(crate) const MEDIA_TYPE: &str = "application/problem+json";
@@ -243,6 +244,10 @@ impl From<AuthError> for Problem {
             AuthError::NoLogin => Self::new(
                 ProblemKind::NotLoggedIn,
                 "the page session has ended, or does not exist: log in",
+            ),
+            AuthError::PublishedToken => Self::new(
+                ProblemKind::WrongToken,
+                FileError::PublishedToken.to_string(),
             ),
             AuthError::WrongToken => Self::new(
                 ProblemKind::WrongToken,

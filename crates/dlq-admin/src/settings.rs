@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use bridge_config::types::{Pairs, SecretFile};
-use bridge_config::{ConfigErrors, Cursor, read_section};
+use bridge_config::{ConfigErrors, Cursor, file, read_section};
 use bridge_net::keys::Secret;
 use bridge_net::settings::{CertificateSettings, listen_address};
 use schemars::JsonSchema;
@@ -12,6 +12,7 @@ use serde::Deserialize;
 
 use crate::admin::AdminOptions;
 use crate::auth::{AccessRole, NamedToken, Token, TokenOrigin};
+use crate::error::{MAX_TOKEN_LENGTH, OWN_TOKEN, PUBLISHED};
 use crate::listener::TlsFiles;
 
 /// The name of the token in `token` or `token_file`.
@@ -70,6 +71,18 @@ pub enum AdminSecret {
     Text(Secret),
     /// The file that contains the token.
     File(PathBuf),
+}
+
+impl AdminSecret {
+    /// Whether this is the token of a published example, which lets nobody in. An unreadable file has none.
+    pub fn is_published(&self) -> bool {
+        let is_published = |text: &str| Token::parse(text).is_ok_and(|token| token.is_published());
+        match self {
+            Self::Text(text) => is_published(text.expose()),
+            Self::File(path) => file::read(path, MAX_TOKEN_LENGTH as u64)
+                .is_ok_and(|bytes| file::secret_in(&bytes).is_ok_and(is_published)),
+        }
+    }
 }
 
 impl AdminSection {
@@ -207,13 +220,21 @@ fn token(
     text: Option<Secret>,
     file: Option<SecretFile>,
 ) -> Option<(TokenOrigin, Token)> {
-    if let Some(file) = file {
-        return token_file(&section.at("token_file"), &file);
+    let (field, (origin, token)) = if let Some(file) = file {
+        let field = section.at("token_file");
+        let read = token_file(&field, &file)?;
+        (field, read)
+    } else {
+        let field = section.at("token");
+        let remedy = "create one with `openssl rand -hex 32`";
+        let token = field.accept(Token::parse(text?.expose()), remedy)?;
+        (field, (TokenOrigin::Text(token.clone()), token))
+    };
+    if token.is_published() {
+        // The log has no remedies, so the message says what to do.
+        field.warn(format_args!("{PUBLISHED}; {OWN_TOKEN}"), "");
     }
-    let remedy = "create one with `openssl rand -hex 32`";
-    let token = Token::parse(text?.expose());
-    let token = section.at("token").accept(token, remedy)?;
-    Some((TokenOrigin::Text(token.clone()), token))
+    Some((origin, token))
 }
 
 /// Checks the file. The bridge reads it again when it changes.

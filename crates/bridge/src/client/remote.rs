@@ -48,7 +48,8 @@ fn client(args: &ConnectionArgs) -> anyhow::Result<ApiConnection> {
             Err(_) if !has_token && has_socket(&path) => None,
             access => access?,
         };
-        match access.filter(|it| has_token || it.token.is_some()) {
+        let can_log_in = |it: &AdminAccess| it.token.as_ref().is_some_and(|it| !it.is_published());
+        match access.filter(|it| has_token || can_log_in(it)) {
             Some(access) => of_config(path, access)?,
             None if has_token => bail!(UsageError(format!(
                 "{} has no `admin`, so its bridge takes no token: leave out --token-file and {TOKEN}, or use --url",

@@ -52,6 +52,7 @@ pub(super) const RUN: &str = "Examples:
 pub(super) const INIT: &str = "Examples:
   mqtt-bridge init mqtt://localhost mqtts://cloud.example.com
   mqtt-bridge init mqtt://plant mqtt://office --topic 'sensors/#' --output plant.yaml
+  mqtt-bridge init mqtt://plant mqtts://cloud --username plant-7 --password-file cloud.password --prefix plants/7/
   mqtt-bridge init --recipe two-way";
 
 pub(super) const IMPORT: &str = "Examples:

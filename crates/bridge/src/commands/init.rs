@@ -1,17 +1,22 @@
 //! `mqtt-bridge init`: writes a first configuration from two URLs, or from a recipe.
 
 use std::fmt::Write as _;
-use std::path::Path;
+use std::net::{Ipv4Addr, TcpListener};
+use std::ops::Range;
+use std::path::{self, Path};
 use std::process::ExitCode;
 
+use anyhow::Context as _;
 use bridge_config::{ConfigErrors, Host as _, SystemHost};
-use bridge_import::{FirstSettings, first_configuration};
+use bridge_import::{
+    AdminLogin, FirstSettings, ServerAccess, TopicPrefix, first_configuration, from_recipe,
+};
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 
 use crate::args::SYSTEM_CONFIG;
 use crate::args::error::InvalidArgument;
-use crate::commands::new_config::NewConfigArgs;
+use crate::commands::new_config::{NewConfigArgs, share_with_service};
 use crate::output;
 
 /// The name and the text of each of these files below `config`. `recipes` is a link to that folder,
@@ -29,6 +34,10 @@ const RECIPES: &[(&str, &str)] = recipes! {
     "devices/": "esphome" "shelly" "sparkplug" "tasmota" "things-stack" "zigbee2mqtt";
 };
 
+/// The ports for the admin API. They are above those of well-known servers, and below those that Linux gives
+/// to outgoing connections.
+const ADMIN_PORTS: Range<u16> = 20_000..27_000;
+
 /// The arguments of `mqtt-bridge init`.
 #[derive(Debug, Args)]
 pub(super) struct InitArgs {
@@ -36,6 +45,7 @@ pub(super) struct InitArgs {
         value_name = "SOURCE_URL",
         value_parser = url,
         required_unless_present = "recipe",
+        requires = "destination",
         help = "The broker to read from, such as mqtt://localhost"
     )]
     source: Option<String>,
@@ -49,36 +59,82 @@ pub(super) struct InitArgs {
     /// A topic filter of the messages to carry, or the name of a queue or stream; may be repeated
     #[arg(long = "topic", short, value_name = "FILTER", default_value = "#")]
     topics: Vec<String>,
-    /// Write this recipe instead, for servers on this machine
+    /// Write this recipe; without URLs, for servers on this machine
     #[arg(
         long,
         value_name = "NAME",
         value_parser = PossibleValuesParser::new(RECIPES.iter().map(|(name, _)| name)),
-        conflicts_with_all = ["source", "destination", "topics"]
+        conflicts_with = "topics"
     )]
     recipe: Option<String>,
+    /// What the topics at the destination begin with, such as plants/7/
+    #[arg(long, value_name = "LEVELS")]
+    prefix: Option<TopicPrefix>,
+    /// The user name at the destination
+    #[arg(long, alias = "user", value_name = "NAME")]
+    username: Option<String>,
+    /// The file with the password for the destination
+    #[arg(long, value_name = "FILE", value_parser = absolute)]
+    password_file: Option<String>,
+    /// The authority of the destination's certificate, if the operating system does not trust it
+    #[arg(long, value_name = "FILE", value_parser = absolute)]
+    ca_file: Option<String>,
+    /// The user name at the source
+    #[arg(long, alias = "source-user", value_name = "NAME")]
+    source_username: Option<String>,
+    /// The file with the password for the source
+    #[arg(long, value_name = "FILE", value_parser = absolute)]
+    source_password_file: Option<String>,
+    /// The authority of the source's certificate
+    #[arg(long, value_name = "FILE", value_parser = absolute)]
+    source_ca_file: Option<String>,
     #[command(flatten)]
     output: NewConfigArgs,
 }
 
 impl InitArgs {
-    fn text(&self) -> String {
-        let data_dir = self.output.data_dir();
+    fn text(&self, id: &str, admin: Option<AdminLogin>) -> anyhow::Result<String> {
+        let settings = FirstSettings {
+            id,
+            data_dir: &self.output.data_dir(),
+            admin,
+            source: ServerAccess {
+                url: self.source.clone(),
+                username: self.source_username.clone(),
+                password_file: self.source_password_file.clone(),
+                ca_file: self.source_ca_file.clone(),
+            },
+            destination: ServerAccess {
+                url: self.destination.clone(),
+                username: self.username.clone(),
+                password_file: self.password_file.clone(),
+                ca_file: self.ca_file.clone(),
+            },
+            prefix: self.prefix.as_ref(),
+        };
         let is_chosen = |(name, _): &&(&str, &str)| Some(*name) == self.recipe.as_deref();
-        if let Some((name, text)) = RECIPES.iter().find(is_chosen) {
-            // A JSON string is YAML too.
-            let quoted = serde_json::Value::from(data_dir).to_string();
-            return text.replacen(&format!("./{name}-data"), &quoted, 1);
-        }
-        first_configuration(&FirstSettings {
-            // Two bridges with one client id would disconnect each other.
-            id: &format!("bridge-{}", SystemHost::default().nonce().digits()),
-            data_dir: &data_dir,
-            source: self.source.as_deref().unwrap_or_default(),
-            destination: self.destination.as_deref().unwrap_or_default(),
-            topics: &self.topics,
+        Ok(match RECIPES.iter().find(is_chosen) {
+            Some((_, recipe)) => from_recipe(recipe, &settings)?,
+            None => first_configuration(&settings, &self.topics),
         })
     }
+}
+
+/// A path in the configuration begins at the folder of that file, and not at the current one.
+fn absolute(text: &str) -> std::io::Result<String> {
+    Ok(path::absolute(text)?.to_string_lossy().into_owned())
+}
+
+/// A free port. It is random, because another new bridge on this machine may not run yet.
+fn admin_port() -> anyhow::Result<u16> {
+    let first = rand::random_range(ADMIN_PORTS);
+    let mut ports = (first..ADMIN_PORTS.end).chain(ADMIN_PORTS.start..first);
+    let is_in_use = |port| {
+        let bound = TcpListener::bind((Ipv4Addr::LOCALHOST, port));
+        bound.is_err_and(|error| error.kind() == std::io::ErrorKind::AddrInUse)
+    };
+    let free = ports.find(|port| !is_in_use(*port));
+    free.context("no port is free for the operator's page")
 }
 
 /// Without a scheme, the transport is unknown, and the check would report its fields as missing.
@@ -94,7 +150,10 @@ fn url(text: &str) -> Result<String, InvalidArgument> {
 
 /// Writes the file only if it is valid.
 pub(super) fn run(args: &InitArgs) -> anyhow::Result<ExitCode> {
-    let text = args.text();
+    // Two bridges with one client id would disconnect each other.
+    let id = format!("bridge-{}", SystemHost::default().nonce().digits());
+    // The file of the token does not exist yet, so the check is without the admin API.
+    let mut text = args.text(&id, None)?;
     let warnings = match args.output.check(&text) {
         Ok(warnings) => warnings,
         Err(ConfigErrors(report)) => {
@@ -104,19 +163,43 @@ pub(super) fn run(args: &InitArgs) -> anyhow::Result<ExitCode> {
             );
         }
     };
-    args.output.write(&text, &[], false)?;
-    let (mut report, file) = (String::new(), args.output.shown());
+    let mut report = String::new();
     for warning in warnings {
         writeln!(report, "warning: {warning}")?;
     }
-    if args.output.file().is_some() {
+    if let Some(path) = args.output.file() {
+        let (port, file) = (admin_port()?, args.output.shown());
+        let token_file = format!("{}.admin-token", args.output.stem());
+        let token_path = path.with_file_name(&token_file);
+        let token = data_encoding::HEXLOWER.encode(&rand::random::<[u8; 32]>()) + "\n";
+        let admin = AdminLogin {
+            port,
+            token_file: token_file.clone(),
+        };
+        text = args.text(&id, Some(admin))?;
+        args.output.write(&text, &[(&token_file, &token)], false)?;
+        let shown = output::escape(&token_path.display().to_string());
+        if args.output.is_of_service()
+            && let Err(why) = share_with_service(&token_path)
+        {
+            writeln!(
+                report,
+                "to do: let the user of the bridge read {shown}: {why:#}"
+            )?;
+        }
         writeln!(report, "Wrote {file}. Next:")?;
         writeln!(report, "  mqtt-bridge check --connect {file}")?;
-        if args.output.file() == Some(Path::new(SYSTEM_CONFIG)) {
+        if path == Path::new(SYSTEM_CONFIG) {
             writeln!(report, "  systemctl enable --now mqtt-bridge")?;
         } else {
             writeln!(report, "  mqtt-bridge run {file}")?;
         }
+        writeln!(
+            report,
+            "The operator's page is then at http://127.0.0.1:{port}/, and its token is in {shown}."
+        )?;
+    } else {
+        args.output.write(&text, &[], false)?;
     }
     args.output.report(&report)?;
     Ok(ExitCode::SUCCESS)

@@ -1,16 +1,19 @@
 //! Where `init` and `import` put a new configuration. They never overwrite a file.
 
-use std::fs::{self, OpenOptions};
+use std::fs::{self, OpenOptions, Permissions};
 use std::io::{ErrorKind, Write as _};
-use std::os::unix::fs::OpenOptionsExt as _;
+use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _, chown};
 use std::path::{self, Path, PathBuf};
 
-use anyhow::anyhow;
+use anyhow::{Context as _, anyhow};
 use bridge_config::{ConfigErrors, SourceFile, Warning};
 use clap::Args;
 
 use crate::output;
 use crate::registry::registry;
+
+/// The group of the system service. The package creates it in `/etc/group`.
+const SERVICE_GROUP: &str = "mqtt-bridge";
 
 /// The option that names the new file.
 #[derive(Debug, Args)]
@@ -63,7 +66,7 @@ impl NewConfigArgs {
     }
 
     /// Writes `text`, and the files `beside` it with their names and contents. Either all files are
-    /// created or none. With `is_secret`, only their owner can read them.
+    /// created or none. Only their owner can read those beside it, and with `is_secret` also `text`.
     pub(crate) fn write(
         &self,
         text: &str,
@@ -75,14 +78,15 @@ impl NewConfigArgs {
         };
         let others = beside
             .iter()
-            .map(|(name, text)| (file.with_file_name(name), *text));
+            .map(|(name, text)| (file.with_file_name(name), *text, true));
         let mut options = OpenOptions::new();
-        options
-            .write(true)
-            .create_new(true)
-            .mode(if is_secret { 0o600 } else { 0o666 });
+        options.write(true).create_new(true);
         let mut created = Vec::new();
-        for (path, text) in [(file.to_owned(), text)].into_iter().chain(others) {
+        for (path, text, is_secret) in [(file.to_owned(), text, is_secret)]
+            .into_iter()
+            .chain(others)
+        {
+            options.mode(if is_secret { 0o600 } else { 0o666 });
             let written = options.open(&path).and_then(|mut file| {
                 created.push(path.clone());
                 file.write_all(text.as_bytes())?;
@@ -118,4 +122,16 @@ impl NewConfigArgs {
             None => output::eprint(text),
         }
     }
+}
+
+/// Lets the group of the system service read the secret at `path`.
+pub(crate) fn share_with_service(path: &Path) -> anyhow::Result<()> {
+    let groups = fs::read_to_string("/etc/group").context("cannot read /etc/group")?;
+    let id = groups.lines().find_map(|line| {
+        let fields = line.strip_prefix(SERVICE_GROUP)?.strip_prefix(':')?;
+        fields.split(':').nth(1)?.parse().ok()
+    });
+    let id = id.with_context(|| format!("there is no group {SERVICE_GROUP}"))?;
+    chown(path, None, Some(id))?;
+    Ok(fs::set_permissions(path, Permissions::from_mode(0o640))?)
 }

@@ -49,6 +49,7 @@ fn bridge(arguments: &[&str], folder: &Path) -> Output {
         .args(arguments)
         // The chapter on growth has one file for several bridges.
         .env("PART", "north")
+        .env("GATEWAY", "north")
         // The chapter on ECS has its secrets in variables.
         .envs(
             ["ADMIN_TOKEN", "DATABASE_PASSWORD", "CLOUD_PASSWORD"]
@@ -68,6 +69,8 @@ fn every_configuration_that_is_shown_is_accepted() {
         for block in shown.iter().filter(|block| block.starts_with("bridge:")) {
             let folder = tempfile::tempdir().unwrap();
             std::fs::write(folder.path().join("bridge.yaml"), block).unwrap();
+            // The tutorial makes this file.
+            std::fs::write(folder.path().join("admin.token"), "only-for-this-test").unwrap();
             // The chapter on tables shows this file too.
             std::fs::write(
                 folder.path().join("customers.csv"),

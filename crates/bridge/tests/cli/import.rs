@@ -1,5 +1,6 @@
 //! `import` and `init`: what they write, and what they say.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
@@ -81,6 +82,7 @@ fn no_file_is_overwritten_and_no_part_of_a_result_stays() {
         (import, "bridge.yaml"),
         (import, "bridge.plant-remote.password"),
         (&["init", "mqtt://a", "mqtt://b"], "bridge.yaml"),
+        (&["init", "mqtt://a", "mqtt://b"], "bridge.admin-token"),
     ] {
         let folder = tempfile::tempdir().unwrap();
         fs::write(folder.path().join("mosquitto.conf"), PLANT).unwrap();
@@ -179,4 +181,112 @@ fn init_writes_nothing_for_arguments_that_would_not_run() {
         assert!(!said.contains("horse"), "{said}");
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
     }
+}
+
+/// The ids in a file of `init`: that of the bridge, and the client ids.
+fn ids(text: &str) -> BTreeSet<String> {
+    let lines = text.lines().filter(|it| !it.trim_start().starts_with('#'));
+    let values =
+        lines.filter_map(|line| line.split_once(" id: ").or(line.split_once("client_id: ")));
+    let word = |(_, rest): (_, &str)| rest.split([' ', ',']).next().unwrap().to_owned();
+    // A column may have the name `id` too.
+    values.map(word).filter(|it| it != r#""{id}""#).collect()
+}
+
+fn recipe_names() -> Vec<String> {
+    let help = said(&bridge(Path::new("/"), &["init", "--recipe", "none"]));
+    let (_, names) = help.split_once("[possible values: ").unwrap();
+    let names = names.split_once(']').unwrap().0;
+    names.split(", ").map(str::to_owned).collect()
+}
+
+#[cfg(all(feature = "full", feature = "kafka"))]
+#[test]
+fn i43_no_two_results_of_init_share_an_id_a_token_or_a_status_topic() {
+    let names = recipe_names();
+    let recipes = names.iter().map(|name| ["--recipe", name.as_str()]);
+    let mut seen = BTreeSet::new();
+    for args in recipes.chain([["mqtt://a", "mqtt://b"]]) {
+        for _ in 0..2 {
+            let folder = tempfile::tempdir().unwrap();
+            let output = bridge(folder.path(), &["init", args[0], args[1]]);
+            assert!(output.status.success(), "{}", said(&output));
+            let text = read(folder.path(), "bridge.yaml");
+            let token = read(folder.path(), "bridge.admin-token");
+            assert!(
+                text.contains(r#"token_file: "bridge.admin-token""#),
+                "{text}"
+            );
+            assert!(!said(&output).contains(token.trim()));
+            let file = fs::metadata(folder.path().join("bridge.admin-token")).unwrap();
+            assert_eq!(file.permissions().mode() & 0o077, 0);
+            assert!(!text.contains("bridges/plant-7"), "{text}");
+            assert!(ids(&text).len() >= 2, "{text}");
+            for own in ids(&text).into_iter().chain([token]) {
+                assert!(seen.insert(own.clone()), "{own} is used twice: {text}");
+            }
+        }
+    }
+}
+
+#[test]
+fn i43_no_two_recipes_share_a_client_id_and_a_gateway_needs_its_name() {
+    let config = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../config");
+    let mut seen = BTreeSet::new();
+    for name in recipe_names() {
+        let file = format!("{name}.yaml");
+        let folders = [config.clone(), config.join("devices")];
+        let folder = folders.iter().find(|it| it.join(&file).exists()).unwrap();
+        let text = read(folder, &file).replace("bridge: { id: ", "");
+        for id in ids(&text) {
+            assert!(seen.insert(id.clone()), "{name} shares {id}");
+        }
+    }
+    let checked = bridge(&config, &["check", "fleet-gateway.yaml"]);
+    assert!(!checked.status.success() && said(&checked).contains("GATEWAY"));
+}
+
+#[test]
+fn init_takes_logins_authorities_and_a_prefix() {
+    let authority = CertificateAuthority::new();
+    let ca = authority.certificate().to_str().unwrap().to_owned();
+    for recipe in [
+        &[][..],
+        &["--recipe", "two-way"],
+        &["--recipe", "metered-plant"],
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        fs::create_dir(folder.path().join("etc")).unwrap();
+        fs::write(folder.path().join("password"), "horse").unwrap();
+        let words = "init mqtts://plant mqtts://cloud -o etc/b.yaml --prefix sites/north --username up \
+            --password-file password --source-username down --source-password-file password";
+        let args = words
+            .split(' ')
+            .chain(["--ca-file", &ca, "--source-ca-file", &ca]);
+        let args: Vec<_> = args.chain(recipe.iter().copied()).collect();
+        let output = bridge(folder.path(), &args);
+        assert!(output.status.success(), "{}", said(&output));
+        let text = read(folder.path(), "etc/b.yaml");
+        let (source, destination) = text.split_once("mqtts://cloud").unwrap();
+        for (part, user) in [(source, "down"), (destination, "up")] {
+            assert!(
+                part.contains(&format!(r#"username: "{user}""#)) && part.contains(&ca),
+                "{text}"
+            );
+        }
+        assert!(text.contains(r#"add_prefix: "sites/north/""#), "{text}");
+        assert!(
+            !text.contains("plant-7") && !text.contains("horse"),
+            "{text}"
+        );
+        let checked = bridge(folder.path(), &["check", "etc/b.yaml"]);
+        assert!(checked.status.success(), "{}", said(&checked));
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let refused = bridge(
+        folder.path(),
+        &["init", "--recipe", "outbox", "--prefix", "a"],
+    );
+    assert!(said(&refused).contains("no topic prefix"));
+    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
 }

@@ -18,7 +18,7 @@ use bridge_system_tests::recipe::{
     subscriber,
 };
 use bridge_testkit::systems::{HttpApp, InfluxDb, RedisServer};
-use bridge_testkit::{Mosquitto, PortLease, Postgres, RawClient, RawPublish, http, wait_until};
+use bridge_testkit::{Mosquitto, Postgres, RawClient, RawPublish, http, wait_until};
 use serde_json::{Value, json};
 use tokio::process::Command;
 
@@ -27,12 +27,7 @@ use crate::PROGRAM;
 #[tokio::test]
 async fn the_readme_delivers_one_message_and_says_which_step_dropped_the_other() {
     let (plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
-    let admin = PortLease::take();
-    let ports = [
-        (PLANT, plant.port()),
-        (CLOUD, cloud.port()),
-        ("127.0.0.1:8080", admin.port()),
-    ];
+    let ports = [(PLANT, plant.port()), (CLOUD, cloud.port())];
     let recipe = Recipe::of_text(PROGRAM, block("README.md", "yaml"), &ports).await;
     let mut reader = subscriber(&cloud, "#").await;
 
@@ -312,14 +307,14 @@ async fn the_events_tell_the_chat_and_the_local_broker_that_the_uplink_is_down()
         (CLOUD, cloud.port()),
         ("localhost:8065", chat.port()),
     ];
-    let mut reader = subscriber(&plant, "bridge/uplink").await;
+    let mut reader = subscriber(&plant, "bridges/plant-7/uplink").await;
     let text = read("config/events.yaml").replace("events\" }", "events\", announce_after: 0s }");
     let _recipe = Recipe::of_text(PROGRAM, text, &ports).await;
-    while next(&mut reader, 1).await != ["bridge/uplink 1"] {}
+    while next(&mut reader, 1).await != ["bridges/plant-7/uplink 1"] {}
 
     cloud.stop().await;
 
-    while next(&mut reader, 1).await != ["bridge/uplink 0"] {}
+    while next(&mut reader, 1).await != ["bridges/plant-7/uplink 0"] {}
     let text = r#"{"text":"plant-7: critical: destination cloud is not connected"#;
     let is_told = || {
         chat.accepted()

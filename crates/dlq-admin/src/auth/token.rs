@@ -12,6 +12,13 @@ use subtle::ConstantTimeEq as _;
 use super::role::AccessRole;
 use crate::error::{FileError, InvalidToken, MAX_TOKEN_LENGTH, MIN_TOKEN_LENGTH};
 
+/// The tokens in the README, the tutorial and the samples up to 0.3.0. Everybody knows them (I43).
+const PUBLISHED: [&str; 3] = [
+    "choose-a-long-password",
+    "only-for-first-steps",
+    "only-for-this-sample",
+];
+
 /// The token that a file has now, or why it has none.
 pub(super) type WatchedToken = Reloading<Result<Arc<Token>, FileError>, !>;
 
@@ -84,6 +91,11 @@ impl Token {
         presented.len() <= MAX_TOKEN_LENGTH && bool::from(self.digest.ct_eq(&digest_of(presented)))
     }
 
+    /// Whether this is the token of a published example.
+    pub(crate) fn is_published(&self) -> bool {
+        PUBLISHED.iter().any(|known| self.is(known))
+    }
+
     /// The key with which the cookies of this token are signed.
     pub(super) fn signing_key(&self) -> hmac::Key {
         hmac::Key::new(hmac::HMAC_SHA256, &self.digest)
@@ -116,6 +128,14 @@ impl TokenOrigin {
     }
 
     fn read(&self, files: &FileContents) -> Result<Token, FileError> {
+        let token = self.parse(files)?;
+        if token.is_published() {
+            return Err(FileError::PublishedToken);
+        }
+        Ok(token)
+    }
+
+    fn parse(&self, files: &FileContents) -> Result<Token, FileError> {
         let path = match self {
             Self::Text(token) => return Ok(token.clone()),
             Self::File(path) => path,

@@ -34,6 +34,7 @@ impl Host for Imagined {
         match name {
             "ADMIN_TOKEN" => Some(Ok("s3cret-0123456789".to_owned())),
             "CLOUD_PASSWORD" => Some(Ok("s3cret: # \n{".to_owned())),
+            "GATEWAY" => Some(Ok("north".to_owned())),
             "RAW" => Some(Err(())),
             _ => None,
         }

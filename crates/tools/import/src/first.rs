@@ -1,47 +1,126 @@
 //! A first configuration: one route between two URLs.
 
-use crate::yaml::{self, YamlWriter};
+use crate::yaml::{self, AdminLogin, YamlWriter};
 
-/// What a first configuration is made of.
-#[derive(Debug)]
+/// What makes a new configuration that of one installation (I43).
+#[derive(Debug, Default)]
 pub struct FirstSettings<'a> {
-    /// The id of the bridge. The client ids begin with it.
+    /// The id of the bridge, which no other bridge may have. The client ids begin with it.
     pub id: &'a str,
     /// The value of `data_dir`.
     pub data_dir: &'a str,
-    /// The URL to read from.
-    pub source: &'a str,
-    /// The URL to publish to.
-    pub destination: &'a str,
-    /// The topic filters.
-    pub topics: &'a [String],
+    /// The admin API; without it, the file only proposes one.
+    pub admin: Option<AdminLogin>,
+    /// The server to read from.
+    pub source: ServerAccess,
+    /// The server to publish to.
+    pub destination: ServerAccess,
+    /// What the topics at the destination begin with.
+    pub prefix: Option<&'a TopicPrefix>,
 }
 
-/// The text of a configuration that carries the topics from the source to the destination.
-pub fn first_configuration(settings: &FirstSettings<'_>) -> String {
+/// Where a server is, and how to log in there.
+#[derive(Debug, Default)]
+pub struct ServerAccess {
+    /// Its URL. A recipe has a default.
+    pub url: Option<String>,
+    /// The user name.
+    pub username: Option<String>,
+    /// The file with the password.
+    pub password_file: Option<String>,
+    /// The file with the authority of its certificate.
+    pub ca_file: Option<String>,
+}
+
+/// Whole levels of a topic, with their last `/`. They need no escapes in a template or in YAML.
+#[derive(Debug, Clone)]
+pub struct TopicPrefix(String);
+
+/// Why a text is no [`TopicPrefix`].
+#[derive(Debug, thiserror::Error)]
+#[error("a prefix has letters, digits, `-`, `_`, `.`, `$` and `/`, as in plants/7/")]
+pub struct InvalidPrefix;
+
+impl ServerAccess {
+    /// The fields of the login, each with its value as YAML.
+    pub(crate) fn login(&self) -> Vec<(&'static str, String)> {
+        let tls = |file: &str| format!("{{ ca_file: {} }}", yaml::quote(file));
+        let fields = [
+            ("username", self.username.as_deref().map(yaml::quote)),
+            (
+                "password_file",
+                self.password_file.as_deref().map(yaml::quote),
+            ),
+            ("tls", self.ca_file.as_deref().map(tls)),
+        ];
+        let given = fields
+            .into_iter()
+            .filter_map(|(name, value)| Some((name, value?)));
+        given.collect()
+    }
+}
+
+impl TopicPrefix {
+    pub(crate) fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+impl std::str::FromStr for TopicPrefix {
+    type Err = InvalidPrefix;
+
+    fn from_str(text: &str) -> Result<Self, InvalidPrefix> {
+        let levels = text.strip_suffix('/').unwrap_or(text);
+        let is_allowed = |c: char| c.is_alphanumeric() || "-_.$/".contains(c);
+        if levels.is_empty() || !levels.chars().all(is_allowed) {
+            return Err(InvalidPrefix);
+        }
+        Ok(Self(format!("{levels}/")))
+    }
+}
+
+/// The text of a configuration that carries these topic filters from the source to the destination.
+pub fn first_configuration(settings: &FirstSettings<'_>, topics: &[String]) -> String {
     let mut yaml = YamlWriter::default();
     yaml.comment("Written by `mqtt-bridge init`. `mqtt-bridge schema` describes all fields.");
     yaml.empty_line();
-    yaml::head(&mut yaml, settings.id, settings.data_dir);
+    yaml::head(
+        &mut yaml,
+        settings.id,
+        settings.data_dir,
+        settings.admin.as_ref(),
+    );
     yaml.comment(
         "Keeps each received message for a day, for `mqtt-bridge find --text` and `resend`.",
     );
     yaml.field("archive", "{ keep: 24h }");
     yaml.empty_line();
     yaml.section("sessions", |yaml| {
-        for (name, url, suffix) in [
-            ("source", settings.source, "in"),
-            ("destination", settings.destination, "out"),
+        for (name, server, suffix) in [
+            ("source", &settings.source, "in"),
+            ("destination", &settings.destination, "out"),
         ] {
             yaml.section(name, |yaml| {
-                yaml.text("url", Some(url));
-                let scheme = url.to_ascii_lowercase();
+                yaml.text("url", server.url.as_deref());
+                for (field, value) in server.login() {
+                    yaml.field(field, value);
+                }
+                let propose_login = |yaml: &mut YamlWriter| {
+                    if server.username.is_none() {
+                        yaml.comment("If the server needs a login:");
+                        yaml.comment("username: bridge");
+                        yaml.comment(&format!("password_file: {name}.password"));
+                    }
+                };
+                let scheme = server
+                    .url
+                    .as_deref()
+                    .map_or_default(str::to_ascii_lowercase);
                 if scheme.starts_with("mqtt") || scheme.starts_with("ws") {
                     yaml.comment("No other client of this broker may have the same id.");
                     yaml.text("client_id", Some(&format!("{}-{suffix}", settings.id)));
-                    yaml.comment("If the broker needs a login, or does not know MQTT 5:");
-                    yaml.comment("username: bridge");
-                    yaml.comment(&format!("password_file: {name}.password"));
+                    propose_login(yaml);
+                    yaml.comment("If the broker does not know MQTT 5:");
                     yaml.comment("protocol: 3.1.1");
                     if name == "source" {
                         yaml::propose_drop_counter(yaml);
@@ -57,9 +136,7 @@ pub fn first_configuration(settings: &FirstSettings<'_>) -> String {
                     .iter()
                     .any(|it| scheme.starts_with(it))
                 {
-                    yaml.comment("If the server needs a login:");
-                    yaml.comment("username: bridge");
-                    yaml.comment(&format!("password_file: {name}.password"));
+                    propose_login(yaml);
                 }
             });
         }
@@ -69,12 +146,14 @@ pub fn first_configuration(settings: &FirstSettings<'_>) -> String {
         yaml.section("messages", |yaml| {
             yaml.section("from", |yaml| {
                 yaml.field("session", "source");
-                yaml.field("topics", yaml::list(settings.topics));
+                yaml.field("topics", yaml::list(topics));
             });
             yaml.section("bindings", |yaml| {
                 yaml.section("destination", |yaml| {
                     yaml.field("session", "destination");
-                    let scheme = settings.destination.to_ascii_lowercase();
+                    yaml.text("add_prefix", settings.prefix.map(TopicPrefix::as_str));
+                    let url = settings.destination.url.as_deref();
+                    let scheme = url.map_or_default(str::to_ascii_lowercase);
                     if scheme.starts_with("kafka") {
                         yaml.comment("The Kafka topic.");
                         yaml.text("topic", Some("messages"));
@@ -92,7 +171,9 @@ pub fn first_configuration(settings: &FirstSettings<'_>) -> String {
                     } else if scheme.starts_with("redis") && !scheme.contains("+pubsub:") {
                         yaml.comment("To use one stream, and not one for each topic:");
                         yaml.comment("stream: messages");
-                    } else if scheme.starts_with("mqtt") || scheme.starts_with("ws") {
+                    } else if settings.prefix.is_none()
+                        && (scheme.starts_with("mqtt") || scheme.starts_with("ws"))
+                    {
                         yaml.comment("To publish below another topic:");
                         yaml.comment(r#"add_prefix: "plants/7/""#);
                     }

@@ -453,14 +453,10 @@ fn options_of_the_broker_cause_no_note() {
 
 #[test]
 fn a_first_configuration_has_the_topic_that_kafka_requires() {
-    let has_topic = |destination| {
-        let text = crate::first_configuration(&crate::FirstSettings {
-            id: "b",
-            data_dir: "data",
-            source: "mqtt://a",
-            destination,
-            topics: &["#".to_owned()],
-        });
+    let has_topic = |destination: &str| {
+        let mut settings = crate::FirstSettings::default();
+        settings.destination.url = Some(destination.to_owned());
+        let text = crate::first_configuration(&settings, &["#".to_owned()]);
         text.contains(r#"topic: "messages""#)
     };
     assert!(has_topic("kafka://k:9092"));

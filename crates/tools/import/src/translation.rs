@@ -137,6 +137,7 @@ pub fn translate(
         &mut yaml,
         id.as_deref().unwrap_or("bridge"),
         settings.data_dir,
+        None,
     );
     yaml.section("sessions", |yaml| yaml.append(&sessions));
     yaml.section("routes", |yaml| yaml.append(&all_routes));

@@ -5,6 +5,15 @@ use std::fmt::{Display, Write as _};
 
 use bridge_core::escape::{escape_where, is_unsafe};
 
+/// The admin API of a new configuration.
+#[derive(Debug)]
+pub struct AdminLogin {
+    /// The port at 127.0.0.1.
+    pub port: u16,
+    /// The file with the token, relative to the configuration.
+    pub token_file: String,
+}
+
 /// Comments are wrapped at this column.
 const WIDTH: usize = 118;
 
@@ -103,16 +112,30 @@ fn needs_escape(c: char) -> bool {
 }
 
 /// Writes the sections that every new file begins with.
-pub(crate) fn head(yaml: &mut YamlWriter, id: &str, data_dir: &str) {
+pub(crate) fn head(yaml: &mut YamlWriter, id: &str, data_dir: &str, admin: Option<&AdminLogin>) {
     yaml.section("bridge", |yaml| yaml.text("id", Some(id)));
     yaml.comment("Messages wait in this folder while their destination is unavailable.");
     yaml.text("data_dir", Some(data_dir));
     yaml.empty_line();
-    yaml.comment("For the operator's page, and for /metrics:");
-    yaml.comment("Make the token with `openssl rand -hex 16 > admin.token`.");
-    yaml.comment(r#"admin: { listen: "127.0.0.1:8080", token_file: admin.token }"#);
-    yaml.comment(r#"monitor: { listen: "127.0.0.1:9090" }"#);
+    listeners(yaml, admin);
     yaml.empty_line();
+}
+
+/// Writes the admin API, or proposes it, and proposes the monitor.
+pub(crate) fn listeners(yaml: &mut YamlWriter, admin: Option<&AdminLogin>) {
+    if let Some(AdminLogin { port, token_file }) = admin {
+        yaml.comment("The operator's page. Log in with the token in this file.");
+        let file = quote(token_file);
+        yaml.field(
+            "admin",
+            format_args!(r#"{{ listen: "127.0.0.1:{port}", token_file: {file} }}"#),
+        );
+    } else {
+        yaml.comment("For the operator's page, make a token with `(umask 077; openssl rand -hex 32 > admin.token)`.");
+        yaml.comment(r#"admin: { listen: "127.0.0.1:8080", token_file: admin.token }"#);
+    }
+    yaml.comment("For /metrics:");
+    yaml.comment(r#"monitor: { listen: "127.0.0.1:9090" }"#);
 }
 
 /// Proposes `drop_counter` for a source. It stays a comment, because some brokers close the

@@ -96,13 +96,9 @@ fn every_container_is_confined_and_looked_after() {
     }
 }
 
-/// The value that Compose uses if no variable is set: the default of `${NAME:-default}`.
-fn by_default(value: &str) -> String {
-    let inner = value
-        .strip_prefix("${")
-        .and_then(|rest| rest.strip_suffix('}'));
-    let default = inner.and_then(|inner| inner.split_once(":-"));
-    default.map_or(value, |(_, default)| default).to_owned()
+#[test]
+fn i43_no_secret_has_a_default() {
+    assert!(!(read("docker-compose.yml") + &read(CONFIG)).contains(":-"));
 }
 
 #[cfg(feature = "postgres")]
@@ -114,8 +110,8 @@ fn check_accepts_the_configuration_of_both_replicas() {
             .as_object()
             .unwrap();
         let environment: Vec<_> = environment
-            .iter()
-            .map(|(name, value)| (name.clone(), by_default(value.as_str().unwrap())))
+            .keys()
+            .map(|name| (name.clone(), "only-for-this-test".to_owned()))
             .collect();
         check(&root().join(CONFIG), &[], &environment).unwrap_or_else(|said| panic!("{said}"));
     }

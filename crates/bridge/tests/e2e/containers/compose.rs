@@ -1,6 +1,6 @@
 //! `docker-compose.yml` in a real Docker engine.
 
-use bridge_testkit::containers::{shell, with_docker};
+use bridge_testkit::containers::{self, with_docker};
 use bridge_testkit::{BindingLedger, MessageCollector, ScrapedMetrics, http, numbered, wait_for};
 
 use super::TIMEOUT;
@@ -25,6 +25,12 @@ async fn the_commands_of_the_compose_file_show_a_message_crossing() {
         the_replicas_share_the_work_and_take_over().await;
     })
     .await;
+}
+
+/// The secrets are in the environment, so that the test writes no `.env` into the checkout.
+async fn shell(line: &str) -> String {
+    let secrets = "export ADMIN_TOKEN=only-for-this-test LEASE_PASSWORD=only-for-this-test";
+    containers::shell(&format!("{secrets}\n{line}")).await
 }
 
 /// Compares the output of each command with the line behind it, if the file shows one.
@@ -54,7 +60,7 @@ async fn the_refused_message_is_a_dead_letter() {
 async fn each_replica_has_a_page() {
     for port in ADMIN {
         assert!(http::get(port, "/").await.unwrap().body.contains("<html"));
-        let token = [("Authorization", "Bearer only-for-this-sample")];
+        let token = [("Authorization", "Bearer only-for-this-test")];
         let answer = http::request(port, "GET", "/api/v1/conditions", &token, "").await;
         assert_eq!(answer.unwrap().status, 200);
     }

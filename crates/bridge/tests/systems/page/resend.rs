@@ -10,8 +10,7 @@ use serde_json::json;
 use crate::PROGRAM;
 use crate::page::driver::PageDriver;
 
-/// The admin token in the README.
-const TOKEN: &str = "choose-a-long-password";
+const TOKEN: &str = "only-for-this-test";
 
 async fn an_order_that_a_transform_spoiled_is_found_by_its_number_and_resent(
     deployment: Deployment,
@@ -27,6 +26,7 @@ async fn an_order_that_a_transform_spoiled_is_found_by_its_number_and_resent(
     let unit = "C".repeat(200);
     let spoiling = format!("      - transform: '{{nr: .order, unit: \"{unit}\"}}'\n    bindings:");
     let text = block("README.md", "yaml").replace("    bindings:", &spoiling);
+    let text = format!("{text}admin: {{ listen: \"127.0.0.1:8080\", token: {TOKEN} }}\n");
     let recipe = Recipe::deployed(PROGRAM, text, &ports, deployment, (admin.port(), TOKEN)).await;
     let mut reader = subscriber(&cloud, "#").await;
     publish(

@@ -191,7 +191,7 @@ async fn start_server(usual_port: &str) -> (u16, Box<dyn Any>) {
 
 impl RunningRecipe {
     async fn start(name: &'static str, path: &str) -> Self {
-        let mut text = read(path);
+        let mut text = read(path).replace("${GATEWAY}", "north");
         // The centre of a metered line gets its bundles from the recipe for the plant.
         let has_sender = name == "metered-cloud";
         if has_sender {

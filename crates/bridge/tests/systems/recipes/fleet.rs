@@ -70,7 +70,7 @@ async fn the_centre_shows_three_faults_and_their_ends(count: usize, edit: fn(Str
     for number in 0..count {
         let plant = Mosquitto::start().await;
         let text = edit(read("config/fleet-gateway.yaml"))
-            .replace("gateway-1", &format!("gateway-{number}"))
+            .replace("${GATEWAY}", &format!("gateway-{number}"))
             .replace(
                 "{topic}\" }",
                 "{topic}\", queue: { max_entries: 5 }, dead_letters: { max_entries: 5 } }",
@@ -136,7 +136,7 @@ async fn the_centre_shows_each_fault_of_fifty_gateways_within_a_minute() {
 async fn a_device_gets_its_periodic_message_also_while_the_centre_is_away() {
     let (plant, mut hub) = tokio::join!(Mosquitto::start(), Mosquitto::start());
     let text = read("config/fleet-gateway.yaml").replace("interval: 10s", "interval: 1s");
-    let text = text + blocks(PAGE, "yaml").last().unwrap();
+    let text = text.replace("${GATEWAY}", "north") + blocks(PAGE, "yaml").last().unwrap();
     let mut device = subscriber(&plant, "devices/#").await;
     let _gateway =
         Recipe::of_text(PROGRAM, text, &[(PLANT, plant.port()), (CLOUD, hub.port())]).await;

@@ -1,0 +1,142 @@
+//! Makes the configuration of one installation from a recipe, and keeps its comments.
+//!
+//! This edits text, so a recipe keeps to a form. The line `bridge:` has only the id. A session begins with its
+//! `url`, and is on one line if it has a `client_id`. The first route names the source and then the destination.
+
+use crate::first::{FirstSettings, ServerAccess, TopicPrefix};
+use crate::yaml::{self, YamlWriter};
+
+/// The id of the bridge in most recipes. Their comments and the topics of their events have it too.
+const SAMPLE_ID: &str = "plant-7";
+/// The prefix of the topics in the cloud.
+const SAMPLE_PREFIX: &str = "plants/7/";
+/// The topic on which two recipes exchange the bundles of that prefix.
+const SAMPLE_BUNDLES: &str = "bundles/plant-7";
+/// The name of a gateway in the recipe for a fleet. The ids of that recipe are made of it.
+const GATEWAY: &str = "${GATEWAY}";
+
+/// Why the settings do not fit a recipe.
+#[derive(Debug, thiserror::Error)]
+pub enum RecipeError {
+    /// The recipe has no `plants/7/` that the prefix could replace.
+    #[error("this recipe has no topic prefix; leave out --prefix, and edit its bindings")]
+    NoPrefix,
+    /// There are two URLs, and the recipe has one server.
+    #[error("this recipe reads from its destination, so both URLs have to be the same")]
+    OneServer,
+}
+
+/// The text of `recipe` with the identity, the servers and the prefix in `settings`.
+///
+/// # Errors
+/// The recipe has no place for one of the settings.
+pub fn from_recipe(recipe: &str, settings: &FirstSettings<'_>) -> Result<String, RecipeError> {
+    if settings.prefix.is_some() && !recipe.contains(SAMPLE_PREFIX) {
+        return Err(RecipeError::NoPrefix);
+    }
+    let mut used = recipe.split("session: ").skip(1).map(first_word);
+    let source = used.next();
+    let destination = used.next();
+    if source == destination && settings.source.url != settings.destination.url {
+        return Err(RecipeError::OneServer);
+    }
+    let mut text = String::new();
+    let (mut section, mut session) = ("", "");
+    for line in recipe.lines() {
+        if line.starts_with(char::is_alphabetic) {
+            section = first_word(line);
+        }
+        if let Some(name) = line
+            .strip_prefix("  ")
+            .map(first_word)
+            .filter(|it| !it.is_empty())
+        {
+            session = name;
+        }
+        let mut line = with_own_names(line, settings);
+        if section == "sessions" && !line.trim_start().starts_with('#') {
+            if !line.contains("${GATEWAY") {
+                line = with_value(&line, "client_id", &format!("{}-{session}", settings.id));
+            }
+            if Some(session) == source {
+                line = with_server(&line, &settings.source);
+            }
+            if Some(session) == destination {
+                line = with_server(&line, &settings.destination);
+            }
+        } else if line.starts_with("bridge:") && !line.contains("${GATEWAY") {
+            line = with_value(&line, "id", settings.id);
+        } else if line.starts_with("data_dir:") {
+            line = with_value(&line, "data_dir", &yaml::quote(settings.data_dir));
+        }
+        text += &line;
+        text.push('\n');
+    }
+    let mut end = YamlWriter::default();
+    end.empty_line();
+    yaml::listeners(&mut end, settings.admin.as_ref());
+    Ok(text + &end.finish())
+}
+
+/// Replaces the names of the sample plant. The bundles keep their topic unless there is a prefix: the recipe at
+/// the other end of the line has to know it.
+fn with_own_names(line: &str, settings: &FirstSettings<'_>) -> String {
+    let prefix = settings.prefix.map(TopicPrefix::as_str);
+    let bundles = prefix.map(|it| format!("bundles/{}", it.trim_end_matches('/')));
+    let parts = line.split(SAMPLE_BUNDLES).map(|part| {
+        // The key of a route keeps its name, because the pages of the book use it.
+        let part = match part.trim() {
+            "plant-7:" => part.to_owned(),
+            _ => part.replace(SAMPLE_ID, settings.id),
+        };
+        part.replace(SAMPLE_PREFIX, prefix.unwrap_or(SAMPLE_PREFIX))
+            .replace(GATEWAY, &format!("${{GATEWAY:-{}}}", settings.id))
+    });
+    let parts: Vec<_> = parts.collect();
+    parts.join(bundles.as_deref().unwrap_or(SAMPLE_BUNDLES))
+}
+
+/// Puts the URL and the login of `server` into the line with the `url` of a session.
+fn with_server(line: &str, server: &ServerAccess) -> String {
+    let Some((before, url, after)) = field(line, "url") else {
+        return line.to_owned();
+    };
+    let url = server.url.as_deref().map_or(url.to_owned(), yaml::quote);
+    let login = server.login().into_iter();
+    if before.contains('{') {
+        let login: Vec<_> = login
+            .map(|(name, value)| format!(", {name}: {value}"))
+            .collect();
+        format!("{before}{url}{}{after}", login.concat())
+    } else {
+        let login: Vec<_> = login
+            .map(|(name, value)| format!("\n    {name}: {value}"))
+            .collect();
+        format!("{before}{url}{after}{}", login.concat())
+    }
+}
+
+/// Gives the field `name` this value, if the line has that field.
+fn with_value(line: &str, name: &str, value: &str) -> String {
+    match field(line, name) {
+        Some((before, _, after)) => format!("{before}{value}{after}"),
+        None => line.to_owned(),
+    }
+}
+
+/// The value of the field `name`, between the text before it and the text after it.
+fn field<'a>(line: &'a str, name: &str) -> Option<(&'a str, &'a str, &'a str)> {
+    let key = format!("{name}: ");
+    let (before, rest) = line.split_at_checked(line.find(&key)? + key.len())?;
+    let length = match rest.strip_prefix('"') {
+        Some(quoted) => quoted.find('"')? + 2,
+        None => rest.find([' ', ',']).unwrap_or(rest.len()),
+    };
+    let (value, after) = rest.split_at_checked(length)?;
+    Some((before, value, after))
+}
+
+fn first_word(text: &str) -> &str {
+    let is_end = |c: char| !c.is_alphanumeric() && c != '-' && c != '_';
+    text.split(is_end).next().unwrap_or_default()
+}
