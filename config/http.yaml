@@ -5,7 +5,7 @@ data_dir: ./http-data
 archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:
-  plant: { url: "mqtt://localhost:1883", client_id: plant-7 }
+  plant: { url: "mqtt://localhost:1883", client_id: plant-7-http }
   # A binding sends to this session, so the bridge is the client.
   service:
     url: https://ingest.example.com/v1
@@ -44,6 +44,7 @@ routes:
         session: service
         path: "readings/{topic[1..]}"
         headers: { Content-Type: application/json }
+        # forward_headers: [unit]   # the user properties that become headers; none by default
         # method: POST
         # query: { sensor: "{topic[1]}" }
         # order_by: "{topic}"       # one request at a time for each key; "" keeps no order

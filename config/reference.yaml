@@ -132,7 +132,7 @@ admin:
   # Required: `token`, `token_file` or `tokens`. A token has at least 16 characters. The token in `token` or
   # `token_file` has the name `admin` and the role `admin`: anyone who has it can read every message and change where
   # messages go. The bridge reads `token_file` again when it changes.
-  token: ${ADMIN_TOKEN:-only-for-this-sample}
+  token: ${ADMIN_TOKEN}
   # token_file: /run/secrets/admin
 
   # A token for each person or program, by the name that the log and the trail show. Each has `token` or `token_file`.
@@ -634,6 +634,10 @@ routes:
         # Example. Headers for each message; in MQTT 5 they are user properties. The values are templates like `topic`.
         # An empty value removes the header.
         headers: { origin: "{session}" }
+
+        # Example. The headers of a message that reach the destination. A `*` at the end of a name stands for any text.
+        # The default is none if the source or the destination is HTTP, and else all.
+        forward_headers: [unit, "x-device-*"]
 
         # The header for the id of the message, so that receivers can drop duplicates. "" means none. The default is
         # bridge-message-id, and none for MQTT.

@@ -6,6 +6,7 @@ mod fields;
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::io::{self, IsTerminal as _};
 
+use bridge_core::secrets::quote;
 use bridge_core::{Clock as _, SystemClock};
 use clap::ValueEnum;
 use tracing_appender::non_blocking::WorkerGuard;
@@ -109,11 +110,17 @@ pub(crate) fn start(
     std::panic::set_hook(Box::new(|panic| {
         let backtrace = Backtrace::capture();
         let is_captured = backtrace.status() == BacktraceStatus::Captured;
+        // A formatted message may contain a part of a payload, for example of a text that was cut.
+        let message = match panic.payload().downcast_ref::<&str>() {
+            Some(literal) => (*literal).to_owned(),
+            None => quote(panic.payload_as_str().unwrap_or_default()),
+        };
+        let place = panic.location().map_or_default(ToString::to_string);
         tracing::error!(
             event = "panicked",
             thread = std::thread::current().name(),
             backtrace = is_captured.then(|| backtrace.to_string()),
-            "{panic}; this is a defect of the bridge, please report it"
+            "panicked at {place}: {message}; this is a defect of the bridge, please report it"
         );
     }));
     Ok((set_filter, guard))

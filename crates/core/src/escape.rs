@@ -102,17 +102,6 @@ pub fn is_unfit_for_mqtt(c: char) -> bool {
     c.is_control() || matches!(c, '\u{fdd0}'..='\u{fdef}') || u32::from(c) & 0xfffe == 0xfffe
 }
 
-/// Replaces what a server has said, which the bridge always quotes as `“…”`. Many servers repeat a part of the message
-/// in an error.
-pub fn replace_quotation(text: &mut String, replacement: &str) {
-    if let Some(start) = text.find('“') {
-        // The server may have used these marks too.
-        let end = text.rfind('”').filter(|end| *end > start);
-        let end = end.map_or(text.len(), |end| end + '”'.len_utf8());
-        text.replace_range(start..end, replacement);
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

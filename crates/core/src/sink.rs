@@ -297,6 +297,9 @@ pub struct Envelope {
     /// Further headers. They replace user properties of the same name; an empty value only removes
     /// these.
     pub headers: Vec<(String, Template)>,
+    /// The setting `forward_headers`: the user properties of a message that reach the destination, beside
+    /// those that the bridge itself works with. `None` means all.
+    pub forward_headers: Option<Vec<String>>,
     /// Whether the destination may read punctuation in the name of a header as `-`. Then the headers
     /// of the binding also replace these spellings.
     pub folds_header_names: bool,
@@ -328,7 +331,25 @@ pub struct Envelope {
     pub secrets: Vec<String>,
 }
 
+/// The headers that the bridge itself works with: its own, and those for duplicates and for traces.
+const ALWAYS_FORWARDED: [&str; 4] = ["bridge-*", "idempotency-key", "traceparent", "tracestate"];
+
 impl Envelope {
+    /// Removes the user properties that the binding does not [forward](Self::forward_headers).
+    pub fn remove_unlisted(&self, properties: &mut crate::UserProperties) {
+        let Some(listed) = &self.forward_headers else {
+            return;
+        };
+        let matches = |pattern: &str, name: &str| match pattern.strip_suffix('*') {
+            Some(start) => {
+                (name.get(..start.len())).is_some_and(|it| it.eq_ignore_ascii_case(start))
+            }
+            None => name.eq_ignore_ascii_case(pattern),
+        };
+        let patterns = || listed.iter().map(String::as_str).chain(ALWAYS_FORWARDED);
+        properties.remove(|name| !patterns().any(|pattern| matches(pattern, name)));
+    }
+
     /// How long a message may wait on purpose for the rest of its batch.
     pub fn linger(&self) -> Duration {
         self.batch.map_or(Duration::ZERO, |batch| batch.linger)

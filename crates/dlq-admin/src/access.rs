@@ -7,14 +7,13 @@ use axum::extract::{Request, State};
 use axum::http::header;
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
+use bridge_core::secrets::hide_in_field;
 use serde_json::Value;
 
 use crate::app::AppState;
 use crate::auth::{AccessRole, Principal};
 use crate::problem::{Forbidden, Problem};
 use crate::request::is_media;
-
-const HIDDEN: &str = "(the text needs the role reader)";
 
 /// Refuses a client with less than the role `least`. Records this, and also a refusal by the call itself.
 pub(crate) async fn authorize(
@@ -50,29 +49,23 @@ pub(crate) async fn hide_content(
     let body = to_bytes(body, usize::MAX).await;
     let body = body.map_err(|_| Problem::defect())?;
     let mut value = serde_json::from_slice(&body).map_err(|_| Problem::defect())?;
-    hide_destination_texts(&mut value);
+    hide_quotations("", &mut value);
     head.headers.remove(header::CONTENT_LENGTH);
     Ok(Response::from_parts(head, Body::from(value.to_string())))
 }
 
-/// Hides what a destination has said. That text is a part of conditions and search results.
-pub(crate) fn hide_quotation(text: &mut String) {
-    bridge_core::escape::replace_quotation(text, HIDDEN);
-}
-
-/// Works on a whole response, so that no view can forget it. Only fields with topics are left
-/// alone: they never have the text of a destination.
-fn hide_destination_texts(value: &mut Value) {
+/// Works on a whole response, so that no view can forget it. `field` is the name of `value`.
+fn hide_quotations(field: &str, value: &mut Value) {
     match value {
-        Value::String(text) => hide_quotation(text),
-        Value::Array(items) => items.iter_mut().for_each(hide_destination_texts),
+        Value::String(text) => hide_in_field(field, text),
+        Value::Array(items) => {
+            for item in items {
+                hide_quotations(field, item);
+            }
+        }
         Value::Object(fields) => {
             for (name, value) in fields {
-                if name == "reason_string" && value.is_string() {
-                    *value = HIDDEN.into();
-                } else if !name.ends_with("topic") && !name.ends_with("topics") {
-                    hide_destination_texts(value);
-                }
+                hide_quotations(name, value);
             }
         }
         Value::Null | Value::Bool(_) | Value::Number(_) => {}
@@ -85,6 +78,8 @@ mod tests {
 
     use super::*;
 
+    const HIDDEN: &str = "(the text needs the role reader)";
+
     #[test]
     fn the_text_of_a_destination_is_hidden_wherever_it_is_quoted() {
         let mut value = json!({
@@ -94,7 +89,7 @@ mod tests {
             "topic": "logs/“x”",
         });
         let kept = value["kept"].clone();
-        hide_destination_texts(&mut value);
+        hide_quotations("", &mut value);
         let expected = json!({
             "items": [{ "why": format!("rejected, {HIDDEN}, 3 times"), "reason_string": HIDDEN }],
             "cut": format!("rejected, {HIDDEN}"),

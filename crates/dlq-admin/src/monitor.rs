@@ -22,7 +22,6 @@ use tokio::runtime::Handle;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use crate::access::hide_quotation;
 use crate::bridge::{LeaseStatus, ManagedBridge};
 use crate::error::StartError;
 use crate::listener::{bind, serve};
@@ -169,9 +168,7 @@ fn readiness(conditions: &[Condition], level: Level, role: Option<&str>) -> (boo
         .iter()
         .filter(|one| one.severity != Severity::Info)
     {
-        let mut shown = condition.clone();
-        shown.cause.iter_mut().for_each(hide_quotation);
-        let line = escape(&shown.to_string());
+        let line = escape(&condition.without_quotations().to_string());
         let _ = writeln!(text, "{}: {line}", condition.severity.as_str());
     }
     (ready, text)
@@ -284,7 +281,7 @@ mod tests {
         let conditions = [condition(ConditionType::DiskFull)];
         assert_eq!(
             readiness(&conditions, Level::Full, Some("active")).1,
-            "not ready\nrole: active\ncritical: disk_full: a\\n(the text needs the role reader); since 1970-01-01T00:00:00.000Z\n"
+            "not ready\nrole: active\ncritical: disk_full: a\\nHTTP 400 (the text needs the role reader); since 1970-01-01T00:00:00.000Z\n"
         );
     }
 

@@ -616,6 +616,7 @@ fn counts_of(lane: &LaneStatus, usage: &StoreUsage) -> MessageCounts {
 fn log(change: &ConditionChange) {
     match change {
         ConditionChange::Began(condition) => {
+            let condition = condition.without_quotations();
             macro_rules! began {
                 ($level:ident) => {
                     $level!(

@@ -15,6 +15,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use bridge_core::secrets::quote;
 use bridge_core::{
     ArrivalTime, BindingKey, DeviceFault, Durability, DurableState as _, EventTime, MAX_PART_BYTES,
     MAX_PARTS, MessageId, MessageStage, Name, OriginalRef, Payload, PayloadFormat, Step,
@@ -374,7 +375,7 @@ impl RouteSteps {
     ) -> Vec<EmittedResult> {
         let mut transaction = StateTransaction::new(state, step, topic).without_limit();
         if let Err(error) = without_panic(|| call(&mut transaction)) {
-            error!(event = "step_timer_failed", route = %self.spec.name, step = %step.spec.id, %topic, %error, "a timer of a step has failed, so its result is missing");
+            error!(event = "step_timer_failed", route = %self.spec.name, step = %step.spec.id, %topic, error = quote(error), "a timer of a step has failed, so its result is missing");
             return Vec::new();
         }
         let results = transaction.commit().1.into_iter();

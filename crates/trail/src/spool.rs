@@ -6,7 +6,7 @@
 
 use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, Read as _, Write as _};
-use std::os::unix::fs::PermissionsExt as _;
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _, fchown};
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
@@ -15,8 +15,8 @@ use parking_lot::Mutex;
 use crate::chain_event::OperatorAction;
 
 const EXTENSION: &str = "actions";
-/// The bridge must be able to read a file that root has written. The folder keeps others out.
-const FILE_MODE: u32 = 0o644;
+/// An action may quote a payload, so nobody outside the group may read it.
+const FILE_MODE: u32 = 0o640;
 /// How much of a file is read. This is enough for the ids of several million entries.
 const MAX_FILE_BYTES: u64 = 64 << 20;
 
@@ -78,8 +78,15 @@ impl SpoolWriter {
         let file = options
             .write(true)
             .create_new(true)
+            .mode(FILE_MODE)
             .open(self.folder.join(name))?;
         file.lock()?;
+        // The bridge has to read what another user has written. Only root can change the owner.
+        let folder = fs::metadata(&self.folder)?;
+        if file.metadata()?.uid() != folder.uid() {
+            fchown(&file, Some(folder.uid()), Some(folder.gid()))
+                .or_else(|_| fchown(&file, None, Some(folder.gid())))?;
+        }
         file.set_permissions(Permissions::from_mode(FILE_MODE))?;
         File::open(&self.folder)?.sync_all()?;
         Ok(file)

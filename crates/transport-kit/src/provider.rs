@@ -48,6 +48,12 @@ pub trait TransportProvider: Send + Sync + fmt::Debug {
         false
     }
 
+    /// Whether clients and servers of this protocol put logins into headers of any name. Then a binding from or
+    /// to this transport forwards only the headers that the file lists (I43).
+    fn headers_carry_logins(&self) -> bool {
+        false
+    }
+
     /// The way back for the valid binding in `section`, if its route has `direction: both`. Called
     /// only with [`Self::has_no_local`].
     fn reverse_binding(

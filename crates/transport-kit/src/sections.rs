@@ -191,6 +191,10 @@ impl<T: Transport> TransportProvider for T {
         schemes.map(|scheme| scheme.name).collect()
     }
 
+    fn headers_carry_logins(&self) -> bool {
+        Transport::headers_carry_logins(self)
+    }
+
     fn session_schema(&self) -> Schema {
         let mut common = Schema::of::<BatchSessionSection>();
         if !self.description().proxy {

@@ -47,6 +47,12 @@ pub trait Transport: Send + Sync + fmt::Debug + 'static {
         let _ = (section, settings, roles);
     }
 
+    /// Whether clients and servers of this protocol put logins into headers of any name. Then a binding from or
+    /// to this transport forwards only the headers that the file lists (I43).
+    fn headers_carry_logins(&self) -> bool {
+        false
+    }
+
     /// Adds the headers and parameters that a binding has unless the file says otherwise.
     fn add_defaults(&self, envelope: &mut Envelope, route: &RouteContext<'_>) {
         let _ = (envelope, route);

@@ -1,5 +1,5 @@
-//! Writes the fields of an event. Every value is escaped here, so no call of the log has to know
-//! which of its texts come from other people.
+//! Writes the fields of an event. Every value is escaped here, and loses its [quotations](bridge_core::secrets).
+//! So no call of the log has to know which of its texts come from other people.
 //!
 //! An event is one line. In text, an `=` outside of quotes always follows the name of a field, and
 //! a quote inside of quotes is `\"`. So a value can forge neither a line nor a field.
@@ -7,6 +7,8 @@
 use std::fmt;
 
 use bridge_core::escape::{escape, escape_json, escape_where, is_unsafe};
+use bridge_core::secrets::hide_in_field;
+use serde_json::{Map, Value};
 use tracing::field::{Field, Visit};
 use tracing::{Event, Subscriber};
 use tracing_subscriber::field::RecordFields;
@@ -37,7 +39,8 @@ pub(super) struct EscapedJson<F>(pub(super) F);
 // === impl Fields ===
 
 impl Fields {
-    fn add(&mut self, field: &Field, value: String, is_text: bool) {
+    fn add(&mut self, field: &Field, mut value: String, is_text: bool) {
+        hide_in_field(field.name(), &mut value);
         match field.name() {
             "message" => self.message = value,
             name => self.others.push(FieldValue {
@@ -98,8 +101,23 @@ where
         let mut line = String::new();
         self.0
             .format_event(context, Writer::new(&mut line), event)?;
+        // Few lines have a quotation, and only these are parsed.
+        if line.contains('“') || line.contains("\"reason_string\"") {
+            line = without_quotations(&line).map_err(|_| fmt::Error)?;
+        }
         writer.write_str(&escape_json(&line))
     }
+}
+
+/// A line of JSON without the quotations in its fields.
+fn without_quotations(line: &str) -> serde_json::Result<String> {
+    let mut fields: Map<String, Value> = serde_json::from_str(line)?;
+    for (name, value) in &mut fields {
+        if let Value::String(text) = value {
+            hide_in_field(name, text);
+        }
+    }
+    Ok(format!("{}\n", Value::Object(fields)))
 }
 
 /// A message has quotes only if a part of it could be taken for a field.

@@ -8,6 +8,7 @@ mod find;
 mod guides;
 #[cfg(feature = "redis")]
 mod reconnect;
+mod secrets;
 mod security;
 mod socket;
 mod waiting_messages;

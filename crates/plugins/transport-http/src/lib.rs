@@ -78,6 +78,10 @@ impl Transport for Http {
         settings::check(section, settings, roles);
     }
 
+    fn headers_carry_logins(&self) -> bool {
+        true
+    }
+
     fn add_defaults(&self, envelope: &mut Envelope, _: &RouteContext<'_>) {
         envelope.folds_header_names = true;
         // A server may answer 403 or 404 because of the body.
@@ -95,9 +99,10 @@ impl Transport for Http {
     fn check_binding(&self, section: &Cursor<'_>, path: &Topic, envelope: &Envelope) {
         settings::check_binding(section, envelope);
         let headers = envelope.headers.iter().map(|(name, _)| ("headers", name));
-        for (field, name) in
-            headers.chain(envelope.id_header.iter().map(|name| ("id_header", name)))
-        {
+        let id = envelope.id_header.iter().map(|name| ("id_header", name));
+        let forwarded = envelope.forward_headers.iter().flatten();
+        let forwarded = forwarded.map(|name| ("forward_headers", name));
+        for (field, name) in headers.chain(id).chain(forwarded) {
             if !name
                 .parse()
                 .is_ok_and(|name| crate::headers::is_of_the_message(&name))

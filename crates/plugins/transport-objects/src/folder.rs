@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write as _};
+use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -13,6 +14,10 @@ use uuid::Uuid;
 
 use crate::object::Object;
 use crate::sender::{ObjectStorage, PARALLEL_OBJECTS};
+
+/// The modes of the data folder and its files: nobody outside the group may read payloads.
+const FOLDER_MODE: u32 = 0o750;
+const FILE_MODE: u32 = 0o640;
 
 /// How often an object is written before the loss of its temporary file is a fault.
 const WRITE_ATTEMPTS: usize = 3;
@@ -179,23 +184,33 @@ fn store(
 }
 
 fn write(path: &Path, content: &[u8]) -> io::Result<()> {
-    let mut file = File::create_new(path)?;
+    let mut options = File::options();
+    let mut file = options
+        .write(true)
+        .create_new(true)
+        .mode(FILE_MODE)
+        .open(path)?;
     file.write_all(content)?;
     file.sync_all()
 }
 
 fn publish(temporary: &Path, root: &Path, folder: &Path, name: &str) -> io::Result<()> {
-    fs::create_dir_all(folder)?;
+    create_folders(folder)?;
     fs::rename(temporary, folder.join(name))?;
     // Another write may have created a level, and not synced it yet.
     let mut levels = folder.ancestors().take_while(|path| path.starts_with(root));
     levels.try_for_each(|level| File::open(level)?.sync_all())
 }
 
+fn create_folders(folder: &Path) -> io::Result<()> {
+    let mut builder = fs::DirBuilder::new();
+    builder.recursive(true).mode(FOLDER_MODE).create(folder)
+}
+
 /// Creates `folder` and its parents, so that they survive a power cut.
 fn create_durably(folder: &Path) -> io::Result<()> {
     let missing = folder.ancestors().take_while(|path| !path.is_dir()).count();
-    fs::create_dir_all(folder)?;
+    create_folders(folder)?;
     let mut changed = folder.ancestors().skip(1).take(missing);
     changed.try_for_each(|parent| File::open(parent)?.sync_all())
 }

@@ -78,14 +78,12 @@ fn of_statement(error: &Error) -> Result<&DbError, LinkFault> {
     // After a failover, a new connection may reach a server that accepts writes.
     let needs_connection = error.parsed_severity() != Some(Severity::Error)
         || *code == SqlState::READ_ONLY_SQL_TRANSACTION;
-    // A trigger can raise these errors too, and quote a value. Viewers do not see a quotation.
-    let quoted = |error| format!("“{}”", describe(error));
     match class(code) {
-        _ if needs_connection => Err(LinkFault::Unavailable(quoted(error))),
+        _ if needs_connection => Err(LinkFault::Unavailable(describe(error))),
         // Connection exception, system error.
-        "08" | "58" => Err(LinkFault::Unavailable(quoted(error))),
+        "08" | "58" => Err(LinkFault::Unavailable(describe(error))),
         // Insufficient resources: the disk or the memory is full.
-        "53" => Err(overloaded(quoted(error))),
+        "53" => Err(overloaded(describe(error))),
         _ => Ok(error),
     }
 }

@@ -72,7 +72,7 @@ pub(crate) fn has_message_id(settings: &PluginSettings) -> bool {
 }
 
 pub(crate) fn remove_headers(section: &Cursor<'_>, envelope: &mut Envelope) {
-    for field in ["headers", "id_header"] {
+    for field in ["headers", "forward_headers", "id_header"] {
         if section.has(field) {
             section.key(field).warn(
                 format_args!("`{field}` has no effect: a row has only its `columns`"),

@@ -149,7 +149,7 @@ impl Transport for PubSub {
     }
 
     fn check_binding(&self, section: &Cursor<'_>, _: &Topic, _: &Envelope) {
-        for name in ["headers", "id_header", "mqtt_header"] {
+        for name in ["headers", "forward_headers", "id_header", "mqtt_header"] {
             section.no_effect(name, "a channel takes only the payload");
         }
     }

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use bridge_core::secrets::quote;
 use bridge_core::{Reason, Timestamp};
 
 /// How many characters of the broker's reason string are kept.
@@ -57,7 +58,7 @@ impl fmt::Display for Refusals {
             write!(f, " (0x{:02x})", code.get())?;
         }
         match &self.reason_string {
-            Some(detail) => write!(f, ", “{detail}”"),
+            Some(detail) => write!(f, ", {}", quote(detail)),
             None => Ok(()),
         }
     }

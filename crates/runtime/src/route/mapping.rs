@@ -58,6 +58,9 @@ pub(crate) fn outgoing(
         Expiry::In(seconds) => properties.message_expiry = Some(seconds),
         Expiry::Expired => return Err(MappingError::Expired),
     }
+    binding
+        .envelope
+        .remove_unlisted(&mut properties.user_properties);
     if let Some(most) = binding.max_hops {
         count_hop(&mut properties.user_properties, most)?;
     }

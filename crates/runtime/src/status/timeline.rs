@@ -162,7 +162,7 @@ impl OpenIncident {
 /// The text of a server may repeat a part of a payload, and nothing can erase that from the trail.
 fn without_quotation(text: &str) -> String {
     let mut text = text.to_owned();
-    bridge_core::escape::replace_quotation(&mut text, "details in the log");
+    bridge_core::secrets::drop_quotations(&mut text);
     text
 }
 
@@ -243,7 +243,7 @@ mod tests {
         let seconds: Vec<_> = all.iter().map(|(second, _)| *second).collect();
         assert_eq!(seconds, [0, 60, 120]);
         let cause = all[0].1.cause.as_deref();
-        assert_eq!(cause, Some("rejected, details in the log, twice"));
+        assert_eq!(cause, Some("rejected, (the text is not kept), twice"));
     }
 
     #[test]

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use bridge_core::secrets::quote;
 use bridge_core::{ClockHistory, DeviceFault, MessageId};
 use parking_lot::Mutex;
 
@@ -76,7 +77,9 @@ impl FaultReports {
             DeviceFault::Reset => (ConditionType::CounterJumped, "have reset their counter"),
         };
         let symptom = Symptom::new(kind, format!("devices of the route {} {what}", route.name));
-        let symptom = symptom.because(named.join(", ") + &more).at(route.keys());
+        let symptom = symptom
+            .because(quote(named.join(", ")) + &more)
+            .at(route.keys());
         (!devices.is_empty()).then(|| symptom.counted(self.count))
     }
 }

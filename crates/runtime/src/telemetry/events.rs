@@ -19,8 +19,8 @@ use std::time::Duration;
 
 use bridge_core::escape::escape;
 use bridge_core::{
-    Acknowledge, BindingKey, Clock, DeadLetterInfo, Delivery, EntryId, Message, Name, QoS, Receipt,
-    RetainedReplay, Seq, Sink, StoredMessage, Topic, TopicFilter,
+    Acknowledge, BindingKey, Clock, DeadLetterInfo, Delivery, EntryId, Envelope, Message, Name,
+    QoS, Receipt, RetainedReplay, Seq, Sink, StoredMessage, Topic, TopicFilter,
 };
 use parking_lot::Mutex;
 use serde_json::Value;
@@ -161,7 +161,7 @@ impl EventHub {
     pub(crate) fn dead_letter(
         &self,
         (binding, seq): (&BindingKey, Seq),
-        stored: &StoredMessage,
+        (stored, envelope): (&StoredMessage, &Envelope),
         sent_to: Option<&Topic>,
         info: &DeadLetterInfo,
     ) {
@@ -177,6 +177,7 @@ impl EventHub {
                 properties.payload_format = own.payload_format;
                 properties.content_type.clone_from(&own.content_type);
                 properties.user_properties.clone_from(&own.user_properties);
+                envelope.remove_unlisted(&mut properties.user_properties);
                 let id = EntryId::new(binding, seq, stored.id).to_string();
                 let detail = info.reason_string.as_deref().map(|text| {
                     // A text of MQTT has at most 65,535 bytes.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use bridge_core::secrets::quote;
 use bridge_core::{Name, Topic};
 use parking_lot::Mutex;
 
@@ -26,8 +27,8 @@ impl UnroutedMessages {
             );
             Symptom::new(ConditionType::MessagesUnrouted, summary)
                 .because(format!(
-                    "{count} since the start, the latest on {:.200}",
-                    topic.as_str()
+                    "{count} since the start, the latest on {}",
+                    quote(format_args!("{:.200}", topic.as_str()))
                 ))
                 .of_session(session)
                 .counted(*count)

@@ -549,9 +549,13 @@ fn read_binding(
         name: id.as_ref().map_or(route.name, |id| &id.route),
         ..*route
     };
-    let target = known
-        .transport
-        .read_binding(section, &by_id, envelope(section, &fields))?;
+    let source = route.source.and_then(|it| sessions.transport(it.as_str()));
+    let mut ends = source.into_iter().chain([known]);
+    let mut envelope = envelope(section, &fields);
+    if ends.any(|end| end.transport.headers_carry_logins()) {
+        envelope.forward_headers.get_or_insert_default();
+    }
+    let target = known.transport.read_binding(section, &by_id, envelope)?;
     route.check_levels(section, &target.envelope);
     Some(BindingSpec {
         // The ids of the session and of the bridge are added later.
@@ -596,6 +600,7 @@ fn envelope(section: &Cursor<'_>, fields: &BindingSection) -> Envelope {
     Envelope {
         id_header: fields.id_header.clone().filter(|name| !name.is_empty()),
         headers: fields.headers.iter().filter_map(header).collect(),
+        forward_headers: fields.forward_headers.clone(),
         secrets: [list.secrets(), section.at("query").secrets()].concat(),
         ..Envelope::default()
     }

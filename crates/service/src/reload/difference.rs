@@ -423,6 +423,10 @@ fn fields(old: &RoutedBinding<'_>, new: &RoutedBinding<'_>) -> Vec<&'static str>
         ("batch", envelope.batch != new.envelope.batch),
         ("headers", envelope.headers != new.envelope.headers),
         (
+            "forward_headers",
+            envelope.forward_headers != new.envelope.forward_headers,
+        ),
+        (
             TRANSPORT_SETTINGS,
             envelope.settings != new.envelope.settings
                 || envelope.parameters != new.envelope.parameters,

@@ -141,7 +141,7 @@ pub(crate) fn is_reference(text: &str) -> bool {
         .is_some_and(|name| name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_'))
 }
 
-fn names_a_secret(key: &str) -> bool {
+pub(crate) fn names_a_secret(key: &str) -> bool {
     let key = key.to_ascii_lowercase();
     if key.ends_with("file") || key.ends_with("files") {
         return false;
@@ -157,10 +157,16 @@ fn names_a_secret(key: &str) -> bool {
         "cookie",
         "properties",
         "query",
+        "access_key",
     ]
     .iter()
     .any(|word| key.contains(word))
-        && key != "allow_plaintext_credentials"
+        && ![
+            "allow_plaintext_credentials",
+            "access_key_id",
+            "forward_headers",
+        ]
+        .contains(&key.as_str())
         || strsim::osa_distance(&key, "password") <= 3
         || strsim::osa_distance(&key, "headers") <= 2
         || strsim::osa_distance(&key, "token") <= 1

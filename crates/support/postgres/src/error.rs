@@ -3,6 +3,7 @@
 use std::error::Error as _;
 use std::time::Duration;
 
+use bridge_core::secrets::quote;
 use bridge_net::credentials::LoginError;
 use bridge_net::dial::DialError;
 use bridge_net::keys::KeyError;
@@ -95,7 +96,12 @@ pub fn cause(error: &dyn std::error::Error) -> String {
     while let Some(source) = error.source() {
         error = source;
     }
-    error.to_string()
+    let text = error.to_string();
+    // The detail of an error may repeat a whole row.
+    match text.split_once("\nDETAIL: ") {
+        Some((message, detail)) => format!("{message}: {}", quote(detail)),
+        None => text,
+    }
 }
 
 pub(crate) fn tls_error(error: &tokio_postgres::Error) -> Option<DialError> {

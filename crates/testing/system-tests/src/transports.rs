@@ -77,7 +77,8 @@ pub async fn holding(session: &str, topics: &str) -> ConformanceSetup {
     ConformanceSetup::start(executable(), session, &route).await
 }
 
-/// The destination has repeated `value` in its refusal of a message. An admin sees it, and a viewer does not.
+/// The destination has repeated `value` in its refusal of a message. An admin sees it. A viewer does not, and
+/// neither does a reader of the log or of the monitor.
 pub async fn assert_hidden_from_viewers(site: &ConformanceSetup, value: &str) {
     let config = site.installation.config_path();
     let token = config.with_file_name("viewer");
@@ -102,4 +103,8 @@ pub async fn assert_hidden_from_viewers(site: &ConformanceSetup, value: &str) {
     // Nothing can erase the trail, so an incident has no text of a server for any role.
     let incidents = site.api("GET", "incidents").await.to_string();
     assert!(!incidents.contains(value), "{incidents}");
+    let monitor = site.bridge.get("/readyz?level=full").await.unwrap().body;
+    for text in [monitor, site.bridge.stderr()] {
+        assert!(!text.contains(value), "{text}");
+    }
 }

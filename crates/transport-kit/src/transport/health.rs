@@ -4,6 +4,7 @@ use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bridge_core::secrets::{hide_quotations, quote};
 use bridge_core::{Backoff, BoxFuture, Clock, Outage};
 use futures_util::FutureExt as _;
 use parking_lot::{Mutex, MutexGuard};
@@ -133,14 +134,20 @@ impl Health {
             let first = |backoff: &Backoff| backoff.delay(1, rand::random());
             delay = delay.min(first(&self.settings.backoff).max(first(&Backoff::default())));
         }
-        let mut reason = fault.to_string();
+        let mut reason = self.settings.credentials.mask(&fault.to_string());
         shorten(&mut reason);
+        // From its connection on, the server knows messages, and may repeat them.
+        if was_connected {
+            reason = quote(reason);
+        }
+        let mut logged = reason.clone();
+        hide_quotations(&mut logged);
         let (session, role, address) = (&self.settings.name, self.role, self.address());
         if let LinkFault::Overloaded { retry_after, .. } = fault {
             delay = retry_after.map_or(delay, |asked| asked.clamp(PAUSE.0, PAUSE.1));
             let latest = history.overloaded.replace(now + delay);
             if latest.is_none_or(|end| now.saturating_sub(end) >= OVERLOAD_LOG_INTERVAL) {
-                warn!(event = "session_overloaded", %session, role, address, reason, "the server accepts no messages for now; they wait, and spend no attempt");
+                warn!(event = "session_overloaded", %session, role, address, reason = logged, "the server accepts no messages for now; they wait, and spend no attempt");
             }
         } else {
             history.counts.connected = false;
@@ -149,9 +156,9 @@ impl Health {
             if before.as_ref().is_none_or(|before| before.reason != reason) {
                 history.logged_connected = false;
                 if was_connected {
-                    warn!(event = "session_connection_lost", %session, role, address, reason, "the connection was lost; connecting again");
+                    warn!(event = "session_connection_lost", %session, role, address, reason = logged, "the connection was lost; connecting again");
                 } else {
-                    warn!(event = "session_connect_failed", %session, role, address, reason, "cannot connect; retrying; each new reason is logged once");
+                    warn!(event = "session_connect_failed", %session, role, address, reason = logged, "cannot connect; retrying; each new reason is logged once");
                 }
             }
         }

@@ -3,6 +3,7 @@
 use std::io;
 use std::time::Duration;
 
+use bridge_core::secrets::quote;
 use bridge_core::{DisconnectClass, ReasonCode};
 use bridge_mqtt::{ConnAck, Disconnect, ProtocolViolation};
 use bridge_net::dial::is_closed;
@@ -206,7 +207,7 @@ const fn is_redirect(code: ReasonCode) -> bool {
 
 fn broker_reason((code, text): &BrokerReason) -> String {
     match text {
-        Some(text) => format!("{code} ({text:?})"),
+        Some(text) => format!("{code}, {}", quote(text)),
         None => code.to_string(),
     }
 }

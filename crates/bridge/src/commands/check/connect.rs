@@ -13,6 +13,7 @@ use bridge_core::{
     Message, Name, Outgoing, QoS, SystemClock, TemplateContext, TemplateValue, Topic,
 };
 use bridge_lease::LeaseStoreError;
+use bridge_net::credentials::CredentialStore;
 use bridge_queue::{JournalSnapshot, LockHolder};
 use bridge_runtime::RetainPolicy;
 use bridge_service::{Config, DatabaseCheck, Promise, check_database, session_use};
@@ -91,7 +92,11 @@ impl ConnectArgs {
                 session: name.clone(),
                 probe: with_backlog_rates(
                     with_broken_promises(
-                        without_secrets(without_made_up_tables(probe), config),
+                        without_secrets(
+                            without_made_up_tables(probe),
+                            config,
+                            session.credentials(),
+                        ),
                         config,
                         name,
                     ),
@@ -168,12 +173,21 @@ fn without_made_up_tables(mut probe: ProbeReport) -> ProbeReport {
     probe
 }
 
-/// Many servers repeat the request in a refusal, with the headers and the query of its binding.
-fn without_secrets(mut probe: ProbeReport, config: &Config) -> ProbeReport {
+/// Many servers repeat the request in a refusal, with the login, and with the headers and the query of its binding.
+fn without_secrets(
+    mut probe: ProbeReport,
+    config: &Config,
+    credentials: Option<&CredentialStore>,
+) -> ProbeReport {
     let bindings = config.routes.iter().flat_map(|route| &route.bindings);
     let secrets = bindings.flat_map(|binding| &binding.envelope.secrets);
-    for why in probe.topics.iter_mut().filter_map(|(_, why)| why.as_mut()) {
+    let refusals = probe.topics.iter_mut().chain(&mut probe.filters);
+    let refusals = refusals.filter_map(|(_, why)| why.as_mut());
+    for why in refusals.chain(&mut probe.failure) {
         *why = bridge_core::secrets::mask(why, secrets.clone().map(String::as_str));
+        if let Some(credentials) = credentials {
+            *why = credentials.mask(why);
+        }
     }
     probe
 }

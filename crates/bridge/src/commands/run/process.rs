@@ -1,11 +1,14 @@
 //! `mqtt-bridge run`: runs the service until a signal stops it.
 
+use std::path::Path;
 use std::pin::pin;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use bridge_service::Config;
 use bridge_service::{ConfigFile, Environment, Service, StoreConfig};
+use rustix::fs::Mode;
+use rustix::process::umask;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
@@ -60,7 +63,11 @@ async fn serve(config: Config, environment: Environment) -> anyhow::Result<()> {
     let mut signals = Signals::listen(environment.file.clone())?;
     let has_journal = config.store.name == StoreConfig::default().name;
     let journal_folder = has_journal.then(|| config.data_dir.clone());
-    let starting = Service::start(config, environment);
+    let starting = async {
+        let folder = config.data_dir.clone();
+        tokio::task::spawn_blocking(move || restrict_new_files(&folder)).await?;
+        anyhow::Ok(Service::start(config, environment).await?)
+    };
     let Some(service) = unless_signalled(starting, signals.next()).await else {
         return Ok(());
     };
@@ -87,6 +94,17 @@ async fn serve(config: Config, environment: Environment) -> anyhow::Result<()> {
                            ephemeral sessions are lost");
         }
     }
+}
+
+/// Lets nobody use a new file of this process who cannot use the data folder, also outside of that folder (I43).
+fn restrict_new_files(data_dir: &Path) {
+    // The service creates a missing folder for its user and its group, and reports any other error.
+    let Ok(folder) = rustix::fs::stat(data_dir) else {
+        return;
+    };
+    let others = Mode::RWXG | Mode::RWXO;
+    let before = umask(others);
+    umask(before | others.difference(Mode::from_raw_mode(folder.st_mode)));
 }
 
 /// Waits for the start of the service. Returns `None` if a signal arrives first, for example while

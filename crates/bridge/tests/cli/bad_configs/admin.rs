@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use bridge_testkit::CertificateAuthority;
 
-use super::{GOOD, check_in, refused};
+use super::{GOOD, after, check, check_in, refused};
 
 const TOKEN: &str = "token: 0123456789abcdef";
 
@@ -112,4 +112,24 @@ fn token_and_tls_files_are_checked_and_risky_settings_get_a_warning() {
         writeln!(all, "### {name}\n\n{said}").unwrap();
     }
     insta::assert_snapshot!("admin_files", all);
+}
+
+#[test]
+fn i43_a_password_is_not_shown_however_yaml_misreads_it() {
+    let values = [
+        "#hunter2",
+        "| #hunter2",
+        "a #hunter2",
+        "*hunter2",
+        "!hunter2",
+        "\"hunter2",
+        "a: hunter2",
+    ];
+    for name in ["password", "pasword", "shared_access_key"] {
+        for value in values {
+            let line = format!("    {name}: {value}");
+            // `check` fails the test if the output has the password.
+            check(after("    client_id: plant-7-up", &line).as_bytes());
+        }
+    }
 }

@@ -7,7 +7,7 @@ use std::process::Command;
 use bridge_testkit::{BridgeProcess, PortLease};
 use serde_json::Value;
 
-use crate::fixture::BRIDGE;
+use crate::fixture::{BRIDGE, TOKEN};
 
 const REFERENCE: &str = include_str!("../../../../../config/reference.yaml");
 
@@ -33,8 +33,8 @@ const CHANGES: &[(&str, &str)] = &[
     ("threads: 1", "threads: 2"),
     ("log_level: info", "log_level: debug"),
     (
-        "token: ${ADMIN_TOKEN:-only-for-this-sample}",
-        "token: only-for-this-sample\n  tokens: { bob: { role: viewer, token: another-long-token } }",
+        "token: ${ADMIN_TOKEN}",
+        "token: ${ADMIN_TOKEN}\n  tokens: { bob: { role: viewer, token: another-long-token } }",
     ),
     ("lease_ttl: 15s", "lease_ttl: 20s"),
     ("  name: plant-7\n", "  name: plant-9\n"),
@@ -149,6 +149,7 @@ const CHANGES: &[(&str, &str)] = &[
     ("max_hops: 8", "max_hops: 9"),
     ("max_attempts: 10", "max_attempts: 3"),
     ("headers: { origin", "headers: { source"),
+    ("forward_headers: [unit", "forward_headers: [scale"),
     ("id_header: message-id", "id_header: id"),
     ("topic: bundles/plant-7", "topic: bundles/plant-8"),
     ("max_messages: 1000", "max_messages: 100"),
@@ -223,6 +224,7 @@ fn no_field_of_the_reference_is_left_out() {
 async fn said(command: &str, files: &[&Path]) -> (i32, String) {
     let mut bridge = Command::new(BRIDGE);
     bridge.args(command.split(' ')).args(files).env_clear();
+    bridge.env("ADMIN_TOKEN", TOKEN);
     let output = tokio::task::spawn_blocking(move || bridge.output());
     let output = output.await.unwrap().unwrap();
     let text = [output.stdout, output.stderr].concat();
@@ -249,6 +251,7 @@ async fn each_change_takes_effect_while_the_bridge_runs_or_is_said_to_need_a_res
     let bridge = BridgeProcess::builder(BRIDGE)
         .arg("run")
         .arg(&file)
+        .env("ADMIN_TOKEN", TOKEN)
         .monitor_port(monitor.port())
         .ready_path("/readyz?level=live");
     let bridge = bridge.start().await;

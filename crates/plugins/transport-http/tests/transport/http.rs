@@ -29,7 +29,7 @@ async fn to_app(session: &str, binding: &str) -> (HttpApp, ConformanceSetup) {
 
 #[tokio::test]
 async fn templates_make_the_request_and_a_publisher_cannot_change_its_login() {
-    let binding = "method: PUT, path: 'things/{topic}', query: { unit: '{header[unit]}' }, id_header: Idempotency-Key";
+    let binding = "method: PUT, path: 'things/{topic}', query: { unit: '{header[unit]}' }, id_header: Idempotency-Key, forward_headers: ['*']";
     let (app, site) = to_app(
         "username: me, password: pw, headers: { X-Api-Key: Köln }",
         binding,
@@ -314,7 +314,7 @@ async fn i05_too_many_headers_cost_one_message_and_a_refusal_shows_no_secret() {
 }
 
 #[tokio::test]
-async fn a_viewer_does_not_see_a_payload_that_a_refusal_repeats() {
+async fn i43_only_a_reader_sees_a_payload_that_a_refusal_repeats() {
     let (app, site) = to_app("", "").await;
     app.answer(|_, _| "422 No\n\ninvalid: top-secret".to_owned());
     site.publish([RawPublish::new("t", "top-secret")]).await;

@@ -174,7 +174,7 @@ async fn no_spelling_lets_a_publisher_set_a_header_of_the_session_or_the_binding
         "url: 'http://127.0.0.1:{}', headers: {{ X-Tenant: ours }}",
         app.port()
     );
-    let binding = "headers: { X-Site-Id: ours, X-User: '' }";
+    let binding = "headers: { X-Site-Id: ours, X-User: '' }, forward_headers: ['*']";
     let site = ConformanceSetup::sending(executable(), &session, binding).await;
     let names = [
         "X_Tenant",
@@ -289,5 +289,48 @@ async fn a_compressed_body_arrives_decoded_and_cannot_exceed_the_limit() {
                 "{message:?}"
             );
         }
+    }
+}
+
+#[tokio::test]
+async fn i43_only_the_listed_properties_of_a_publisher_become_headers() {
+    for (binding, expected) in [("", None), ("forward_headers: [X-UNIT-*]", Some("sent"))] {
+        let app = HttpApp::start().await;
+        let session = format!("url: 'http://127.0.0.1:{}'", app.port());
+        let site = ConformanceSetup::sending(executable(), &session, binding).await;
+        let names = ["X-User", "x-unit-of-v", "traceparent"];
+        let add = |message: RawPublish, name| message.with(RawProperty::user(name, "sent"));
+        site.publish([names.into_iter().fold(RawPublish::new("t", "1"), add)])
+            .await;
+        site.until(|ledger| ledger.delivered == 1).await;
+        let (head, _) = &app.accepted()[0];
+        assert_eq!(
+            names.map(|name| head.header(name)),
+            [None, expected, Some("sent")]
+        );
+    }
+}
+
+#[tokio::test]
+async fn i43_only_the_listed_headers_of_a_request_reach_subscribers() {
+    let port = PortLease::take();
+    let session = format!("url: 'http://127.0.0.1:{}'", port.port());
+    let route = "from: { session: other, topics: ['#'] }, bindings: { \
+        out: { session: mqtt, topic: 'plain/{header[x-event]}' }, \
+        listed: { session: mqtt, topic: listed, forward_headers: [X-Event] } }";
+    let site = ConformanceSetup::start(executable(), &session, route).await;
+    site.subscribed().await;
+    let mut subscriber = site.subscriber().await;
+    let headers = [("X-Auth-Token", "top-secret"), ("X-Event", "push")];
+    let answer = http::request(port.port(), "POST", "/t?key=top-secret", &headers, "1").await;
+    assert_eq!(answer.unwrap().status, 202);
+    for message in subscriber.collect(2, TIMEOUT).await.unwrap() {
+        let properties = format!("{:?}", message.properties);
+        assert!(
+            ["plain/push", "listed"].contains(&&*message.topic),
+            "{message:?}"
+        );
+        assert!(!properties.contains("top-secret"), "{properties}");
+        assert_eq!(properties.contains("push"), message.topic == "listed");
     }
 }

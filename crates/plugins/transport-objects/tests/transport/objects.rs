@@ -313,3 +313,29 @@ async fn i12_a_queue_whose_latest_attempt_has_failed_does_not_wait_for_linger() 
     fs::remove_file(folder).unwrap();
     site.until(|ledger| ledger.delivered == 5).await;
 }
+
+#[tokio::test]
+async fn i43_nobody_reads_a_file_who_cannot_read_the_data_folder() {
+    use std::os::unix::fs::PermissionsExt as _;
+
+    let (mut site, folder) = writing("path: '{topic}', batch: { max_messages: 1 }").await;
+    for (topic, mode) in [("first", 0o755), ("second", 0o700)] {
+        fs::set_permissions(
+            site.installation.data_dir(),
+            fs::Permissions::from_mode(mode),
+        )
+        .unwrap();
+        site.kill_and_start().await;
+        site.subscribed().await;
+        site.publish([RawPublish::new(topic, "1")]).await;
+        let folder = folder.join(topic);
+        bridge_testkit::wait_until("the file is written", TIMEOUT, || {
+            !files(&folder).is_empty()
+        })
+        .await;
+        for path in files(&folder).iter().chain([&folder]) {
+            let found = fs::metadata(path).unwrap().permissions().mode() & 0o777;
+            assert_eq!(found & !(mode & 0o750), 0, "{}: {found:o}", path.display());
+        }
+    }
+}

@@ -114,7 +114,7 @@ async fn readings_become_typed_rows(server: &Postgres, url: &str) {
 }
 
 #[tokio::test]
-async fn a_viewer_does_not_see_a_value_that_the_database_quotes() {
+async fn i43_only_a_reader_sees_a_value_that_the_database_quotes() {
     let server = Postgres::start().await;
     server.sql("SET ROLE bridge; CREATE TABLE t (v int)").await;
     let binding = "table: t, columns: { v: '{payload}' }";
@@ -122,6 +122,7 @@ async fn a_viewer_does_not_see_a_value_that_the_database_quotes() {
     site.publish([RawPublish::new("t", "top-secret")]).await;
     site.until(|ledger| ledger.dead_letters == 1).await;
     assert_hidden_from_viewers(&site, "top-secret").await;
+    assert!(site.bridge.stderr().contains("SQLSTATE 22P02"));
 }
 
 #[tokio::test]

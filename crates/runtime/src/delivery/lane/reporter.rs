@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bridge_core::secrets::withheld;
 use bridge_core::{
     DeadLetterInfo, MessageId, Reason, Seq, StepId, StoreError, StoredMessage, Timestamp,
 };
@@ -457,7 +458,7 @@ impl Reporter {
             reason,
             time,
             event = "attempt_failed",
-            reason_string = detail,
+            reason_string = detail.map(withheld),
             max_attempts = self.config.spec.max_attempts,
             "the destination has failed on a message; retrying, and later messages of its key wait"
         );
@@ -491,7 +492,7 @@ impl Reporter {
                 binding = %self.config.key,
                 topic = %entry.message.message.topic,
                 %reason,
-                reason_string = detail,
+                reason_string = detail.map(withheld),
                 "the destination does not take messages of this binding for now; they wait, and \
                  spend no attempt"
             );
@@ -525,7 +526,7 @@ impl Reporter {
         warn_once!(
             self, entry, reason, time,
             event = "deferred",
-            reason_string = reason_string,
+            reason_string = reason_string.map(withheld),
             message_id = %entry.message.id,
             window = ?self.config.spec.deferral.window,
             "a message was refused; the bridge retries it until its window is over, and later \
@@ -588,17 +589,16 @@ impl Reporter {
             warn_once!(
                 self, entry, info.reason, time,
                 event = "step_failed",
-                reason_string = info.reason_string,
                 message_id = %entry.message.id,
-                "a step has failed on a message, which is kept as a dead letter; further failures \
-                 for this topic are only counted"
+                "a step has failed on a message, which is kept as a dead letter with the error; \
+                 further failures for this topic are only counted"
             );
             return;
         }
         warn_once!(
             self, entry, info.reason, time,
             event = "refused",
-            reason_string = info.reason_string,
+            reason_string = info.reason_string.as_deref().map(withheld),
             message_id = %entry.message.id,
             "a message cannot be delivered and is kept as a dead letter; further messages of this \
              topic with the same reason are only counted"
@@ -625,7 +625,7 @@ impl Reporter {
         let config = &self.config;
         (config.events).dead_letter(
             (&config.key, seq),
-            &entry.message,
+            (&entry.message, &config.spec.envelope),
             entry.topic.as_ref(),
             info,
         );

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
+use bridge_core::secrets::hide_quotations;
 use bridge_core::{BindingKey, Name, Timestamp};
 
 use super::condition_type::{ConditionType, Severity};
@@ -267,6 +268,16 @@ impl ListEntry {
 // === impl Condition ===
 
 impl Condition {
+    /// The condition for those who may not read messages. See [`bridge_core::secrets`].
+    #[must_use]
+    pub fn without_quotations(&self) -> Self {
+        let mut shown = self.clone();
+        if let Some(cause) = &mut shown.cause {
+            hide_quotations(cause);
+        }
+        shown
+    }
+
     /// The routes that the condition affects.
     pub fn routes(&self) -> BTreeSet<&Name> {
         self.bindings.iter().map(|binding| &binding.route).collect()

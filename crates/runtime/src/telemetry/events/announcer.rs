@@ -174,6 +174,7 @@ impl Announcer {
         key: &ConditionKey,
         condition: &Condition,
     ) -> (ConditionEvent, Announcement) {
+        let condition = condition.without_quotations();
         let (bridge, kind, severity) = (&self.bridge, condition.kind, condition.severity.as_str());
         let payload = |state: &str, text: String| {
             json!({
@@ -196,7 +197,7 @@ impl Announcer {
             "ended",
             format!("{bridge}: this has ended: {}", condition.summary),
         );
-        // The cause may quote a message, and the end is kept in a store that must hold no secrets.
+        // The cause is over when the end is published.
         end.get_mut("cause").map(Value::take);
         let announcement = Announcement {
             key: (kind.as_str().to_owned(), key.1.clone()),

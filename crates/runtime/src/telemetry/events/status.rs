@@ -82,7 +82,7 @@ impl StatusSchedule {
                 "type": it.kind.as_str(),
                 "severity": it.severity.as_str(),
                 "summary": escape(&it.summary),
-                "cause": it.cause.as_deref().map(escape),
+                "cause": it.without_quotations().cause.as_deref().map(escape),
                 "since": it.since.to_string(),
             })
         });

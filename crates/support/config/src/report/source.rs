@@ -11,6 +11,7 @@ use super::{ConfigErrors, Report};
 use crate::file;
 use crate::file::ReadFileError;
 use crate::parse_error::ParseError;
+use crate::secrets::names_a_secret;
 
 /// The largest file that is read. A configuration with a thousand routes is much smaller.
 const MAX_BYTES: u64 = 1024 * 1024;
@@ -190,17 +191,19 @@ impl SourceFile {
         LineColumn { line, column }
     }
 
-    /// The line that contains the byte `at`. Secrets and control characters are replaced one for
-    /// one, so that columns stay the same.
+    /// The line that contains the byte `at`. Secrets, a comment and control characters are replaced one
+    /// for one, so that columns stay the same. YAML takes the value in `password: #abc` for a comment.
     pub(crate) fn line(&self, at: usize) -> String {
         let at = at.min(self.text.len());
         let before = self.text.get(..at).unwrap_or_default();
         let start = before.rfind('\n').map_or(0, |newline| newline + 1);
         let rest = self.text.get(start..).unwrap_or_default();
         let line = rest.lines().next().unwrap_or_default();
+        let comment = [" #", "\t#"].iter().filter_map(|it| line.find(it)).min();
+        let comment = comment.map_or(line.len(), |at| at + 2);
         line.char_indices()
             .map(|(offset, c)| {
-                if self.secret.iter().any(|s| s.contains(&(start + offset))) {
+                if offset >= comment || self.secret.iter().any(|s| s.contains(&(start + offset))) {
                     '•'
                 } else if is_unsafe(c) {
                     if c == '\t' { '→' } else { '·' }
@@ -242,6 +245,13 @@ fn secret_in(line: &str) -> Option<usize> {
             .filter(|at| rest[*at..].starts_with(':'));
         Some(name.map_or(start, |colon| start + colon + 1))
     });
+    // The name may be misspelt.
+    let named = lower.match_indices(':').find_map(|(colon, _)| {
+        let mut words = lower
+            .get(..colon)?
+            .rsplit(|c: char| !c.is_alphanumeric() && c != '_');
+        names_a_secret(words.next()?).then_some(colon + 1)
+    });
     // A text with an anchor may be used as a password elsewhere.
     let anchor = lower.find(" &").and_then(|at| {
         let name = lower.get(at + 2..)?;
@@ -249,5 +259,8 @@ fn secret_in(line: &str) -> Option<usize> {
         let is_text = !name.get(end..)?.trim_start().starts_with(['[', '{']);
         is_text.then_some(at + 2 + end)
     });
-    word.chain(url.map(|at| at + 3)).chain(anchor).min()
+    word.chain(named)
+        .chain(url.map(|at| at + 3))
+        .chain(anchor)
+        .min()
 }

@@ -7,6 +7,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bridge_core::secrets::mask_password;
 use bridge_core::{BoxFuture, Timestamp};
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -356,6 +357,21 @@ impl Login {
         faults
     }
 
+    /// See [`CredentialStore::mask`](super::CredentialStore::mask).
+    pub(super) fn mask(&self, text: &str) -> String {
+        let token = self.0.tokens.as_ref().and_then(TokenCache::latest);
+        let state = self.0.state.lock();
+        let newest = state.newest(token);
+        let mut text = text.to_owned();
+        for presented in state.fallback.worked.iter().chain([&newest]) {
+            let secret = presented.secret.iter().map(|it| &it.value);
+            for secret in secret.chain(&presented.proxy_password) {
+                text = mask_password(&text, secret.expose());
+            }
+        }
+        text
+    }
+
     /// The certificates that the bridge depends on, and that are in no file.
     pub(super) fn certificates(&self) -> Vec<CertificateExpiry> {
         let state = self.0.state.lock();
@@ -465,7 +481,7 @@ impl LoginAttempts {
     /// Records that the attempt has failed, perhaps because of its credentials. Returns whether there are others.
     pub fn failed(&mut self, error: &impl fmt::Display) -> bool {
         if self.current.presented == self.newest {
-            self.refusal = Some(error.to_string());
+            self.refusal = Some(self.login.mask(&error.to_string()));
         }
         if let Some(next) = self.rest.pop_front() {
             self.current = next;

@@ -48,6 +48,14 @@ impl CredentialStore {
         self.logins().iter().flat_map(Login::faults).collect()
     }
 
+    /// Removes the passwords and tokens in use from the text of a server.
+    pub fn mask(&self, text: &str) -> String {
+        let logins = self.logins();
+        logins
+            .iter()
+            .fold(text.to_owned(), |text, it| it.mask(&text))
+    }
+
     /// The certificates that are in no file: those of servers, and a replaced one that is still in use.
     pub fn certificates(&self) -> Vec<CertificateExpiry> {
         self.logins().iter().flat_map(Login::certificates).collect()

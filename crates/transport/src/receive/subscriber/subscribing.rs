@@ -466,7 +466,8 @@ impl SubscriberMachine {
             info!(
                 event = "subscriptions_answered",
                 session = %self.config.name,
-                reason_string,
+                // This answer is about filters, and not about a message.
+                text = self.config.credentials.mask(reason_string),
                 "the broker answered a subscription with a text"
             );
         }
