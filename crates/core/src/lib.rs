@@ -20,6 +20,7 @@ mod backoff;
 pub mod bundle;
 mod clock;
 pub mod codec;
+mod document;
 mod entry_id;
 pub mod escape;
 mod event_time;
@@ -58,6 +59,7 @@ pub use clock::{
     ArrivalTime, Clock, ClockHistory, ClockJumps, ClockRepair, ManualClock, SystemClock,
     process_task,
 };
+pub use document::{Document, DocumentFault, Stored};
 pub use entry_id::{EntryId, InvalidEntryId};
 pub use event_time::{EventTime, InvalidEventTime, decimal_to_nanos};
 pub use exchanges::session::{OpenExchanges, SessionExchanges};

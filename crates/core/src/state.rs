@@ -6,10 +6,10 @@ use std::future::ready;
 
 use parking_lot::Mutex;
 
-use crate::{BoxFuture, StoreError};
+use crate::{BoxFuture, DocumentFault, StoreError};
 
 /// Keeps small named documents of one bridge: pauses, client ids, and the subscriptions at each
-/// broker. Replicas may share them.
+/// broker. Replicas may share them. Read and write them through a [`Document`](crate::Document).
 ///
 /// A name has at most 63 characters: ASCII letters, digits, `-`, `_` and `.`. A document is a text
 /// without NUL and without secrets. The caller sets the deadline of each call; a call that has failed
@@ -26,6 +26,12 @@ pub trait StateStore: Send + Sync + fmt::Debug {
         old: Option<&'a str>,
         new: Option<&'a str>,
     ) -> BoxFuture<'a, Result<bool, StoreError>>;
+
+    /// Gets each fault that a reader finds. A store needs no implementation: the service wraps it in one
+    /// that logs the fault and raises a condition. Every other wrapper has to pass the call on.
+    fn report(&self, fault: DocumentFault) {
+        drop(fault);
+    }
 }
 
 impl dyn StateStore {
