@@ -256,10 +256,12 @@ sessions:
     #   persistent    subscriptions and messages
     #   ephemeral     nothing
     #   exclusive     like persistent, but only the replica that holds the `lease` is connected
-    # The default is persistent, and with a client_id_suffix it is ephemeral.
+    # The default is persistent. With a client_id_suffix and without assert_stable_client_identity, a source has to
+    # name its mode, and a destination is ephemeral.
     session_mode: exclusive
 
-    # How long the broker keeps a persistent session while the bridge is disconnected.
+    # How long the broker keeps a persistent session while the bridge is disconnected. Without this field, the session
+    # does not expire; with a preset or a client_id_suffix, the default is 7d.
     session_expiry: 7d
 
     # After this time without a packet, the bridge checks with a ping whether the broker still answers, and it waits
@@ -304,7 +306,8 @@ sessions:
     #   bytes: 1 MiB
 
     # How long a received message may wait for a common sync, from 0s to 1s. If the broker runs on the same machine, a
-    # power cut can cost the messages of this time. A shorter time wears a flash card more. The default is 1s.
+    # power cut can cost the messages of this time. A shorter time wears a flash card more. The default is 1s, and
+    # 100ms if the broker is on this machine and the destination is away.
     # max_sync_delay: 1s
 
     # The topic on which a source retains the number of messages that it has dropped. If this number rises, the bridge
@@ -373,7 +376,8 @@ sessions:
       - wss://cloud.example.com/mqtt
 
     # When the session has been connected to another broker of the list for this time, the bridge tries the first one
-    # again. Without this field, the session stays with a broker until the connection ends.
+    # again. Without this field, a source returns after 5s and looks for messages at both brokers, and a destination
+    # stays with a broker until the connection ends.
     fail_back: 5m
 
     # For mqtts and wss. The files are PEM. When they change, the session reconnects with the new ones.

@@ -76,6 +76,14 @@ groups:
           summary: "Messages do not move at {{ $labels.instance }}: {{ $labels.type }}"
           runbook: alerts.md#bridgemessagesstopped
 
+      - alert: BridgeChoiceMissing
+        expr: sum without (severity) (bridge_conditions{type="choice_missing"}) > 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "The configuration of {{ $labels.instance }} leaves a choice open that has no safe default"
+          runbook: alerts.md#bridgechoicemissing
+
       - alert: BridgeQueueFull
         expr: sum without (severity) (bridge_conditions{type="queue_full"}) > 0
         for: 2m

@@ -591,6 +591,21 @@ tests:
               summary: A revocation list of lease.crl_file at b:9090 has ended
               runbook: alerts.md#bridgecertificateends
 
+  - name: BridgeChoiceMissing
+    interval: 1m
+    input_series:
+      - { series: 'bridge_conditions{job="bridge", instance="a:9090", type="choice_missing", severity="critical"}', values: 1x5 }
+      - { series: 'bridge_conditions{job="bridge", instance="b:9090", type="choice_missing", severity="critical"}', values: 0x5 }
+    alert_rule_test:
+      - { alertname: BridgeChoiceMissing, eval_time: 30s }
+      - alertname: BridgeChoiceMissing
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: page, job: bridge, instance: "a:9090", type: choice_missing }
+            exp_annotations:
+              summary: The configuration of a:9090 leaves a choice open that has no safe default
+              runbook: alerts.md#bridgechoicemissing
+
   - name: BridgeConfigurationNotApplied
     interval: 1m
     input_series:

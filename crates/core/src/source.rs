@@ -182,6 +182,9 @@ pub struct SourceWindow {
     pub in_use: u64,
     /// No message waits longer for a common sync.
     pub max_sync_delay: Duration,
+    /// The same for a message whose destination is away. The store then has to keep the only copy that
+    /// survives a power cut of the source.
+    pub outage_sync_delay: Duration,
 }
 
 impl SourceWindow {
@@ -199,6 +202,7 @@ impl Default for SourceWindow {
             is_declared: false,
             bytes: u64::MAX,
             max_sync_delay: Self::USUAL_SYNC_DELAY,
+            outage_sync_delay: Self::USUAL_SYNC_DELAY,
             in_use: 0,
         }
     }

@@ -515,7 +515,13 @@ impl Intake {
         let (is_short, id, message) = (self.is_short_of_memory(), stored.id, &stored.message);
         let waits = |lane: &Lane| lane.waits_for_sync() || lane.awaits_own_sync(stored);
         let is_urgent = || is_short || to.iter().any(|binding| waits(&binding.lock()));
-        let (source, time) = (state.source_window, (&self.clock, state.now.monotonic));
+        let mut source = state.source_window;
+        if source.outage_sync_delay < source.max_sync_delay
+            && to.iter().any(|binding| binding.lock().is_halted())
+        {
+            source.max_sync_delay = source.outage_sync_delay;
+        }
+        let time = (&self.clock, state.now.monotonic);
         let (urgency, delay) = state
             .window
             .arrive(message, (source, is_short), is_urgent, time);

@@ -20,7 +20,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_config::types::{FilePath, Sections, duration, or_off};
-use bridge_config::{ConfigErrors, Cursor, References, Schema, read_section};
+use bridge_config::{ConfigErrors, Cursor, OpenChoice, References, Schema, read_section};
 use bridge_core::{BindingKey, MemoryBudget, Name};
 use bridge_dlq_admin::{AdminOptions, AdminSection, MonitorSection};
 use bridge_lease::{InvalidOwner, LeaseConfig, LeaseLocation, LeaseOwner, LeaseSection};
@@ -89,6 +89,8 @@ pub struct Config {
     pub tests: usize,
     /// The fields of the file that contain a variable or name a file.
     pub references: References,
+    /// The choices that the file has left open. Only a bridge that has data starts with one.
+    pub open_choices: Vec<OpenChoice>,
     /// The files that the fields name, by the paths of the fields.
     pub files: BTreeMap<String, PathBuf>,
     /// The file as JSON, with its variables unexpanded and its secrets masked.
@@ -461,6 +463,7 @@ pub(crate) fn read(
         log_level: fields.log_level,
         tests: root.at("tests").keys().count(),
         references: References::default(),
+        open_choices: Vec::new(),
         files: root.files(),
         redacted: root.redacted().to_string().into(),
         is_leaving: false,

@@ -5,6 +5,7 @@ use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use bridge_config::OpenChoice;
 use bridge_core::StoreError;
 use bridge_lease::InvalidOwner;
 use bridge_queue::OpenError;
@@ -14,6 +15,9 @@ use tokio::task::JoinError;
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ServiceError {
+    /// The file leaves choices open, and the bridge has no data yet.
+    #[error("{}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]
+    OpenChoices(Vec<OpenChoice>),
     /// The key that signs the trail cannot be used.
     #[error("the file of `trail.signing_key` {0}")]
     SigningKey(bridge_trail::TrailKeyError),

@@ -24,7 +24,7 @@ mod sessions;
 mod storage;
 mod telemetry;
 
-pub use bridge_config::References;
+pub use bridge_config::{OpenChoice, References};
 pub use bridge_dlq_admin::{ReloadError, ReloadPlan};
 pub use bridge_transport::Mqtt;
 #[cfg(feature = "amqp")]

@@ -156,6 +156,7 @@ impl Observer {
         self.storage.add_facts(&mut facts);
         let found = &mut facts.symptoms;
         found.extend(self.file.as_ref().and_then(ConfigFile::symptom));
+        found.extend(symptoms::open_choices(&applied.config));
         let problem = self.checkpoint_problem.lock().clone();
         found.extend(problem.map(|problem| {
             let summary = "the checkpoints of the trail are not sent";

@@ -105,7 +105,8 @@ impl Registry {
         config::schema(&self.transports, &self.store_kinds(), &self.steps).publish("mqtt-bridge")
     }
 
-    /// Reads and checks the file at `path`.
+    /// Reads and checks the file at `path`. Its [open choices](Config::open_choices) are no errors
+    /// here, because a bridge may be running with them.
     ///
     /// # Errors
     /// The file cannot be read, or has errors.
@@ -162,9 +163,10 @@ impl Registry {
     }
 
     /// Like [`Self::load`], but also runs the `tests` of the file, and always returns the whole
-    /// report.
+    /// report. An open choice is an error.
     pub fn validate(&self, path: &Path) -> (Option<Config>, Report) {
-        self.read(SourceFile::read(path), path, &*self.machine, true)
+        let (config, report) = self.read(SourceFile::read(path), path, &*self.machine, true);
+        (config.filter(|it| it.open_choices.is_empty()), report)
     }
 
     /// Checks a text as if it were the file at `path`.
@@ -196,6 +198,7 @@ impl Registry {
         };
         if let Some(config) = &mut config {
             config.references = report.references().clone();
+            config.open_choices = report.open_choices();
         }
         (config, report)
     }

@@ -2,7 +2,8 @@
 //! configuration.
 
 pub(crate) mod checkpoints;
-pub(crate) mod listener;
+pub(crate) mod first_start;
+mod listener;
 mod recording;
 pub(crate) mod run;
 mod start;
@@ -153,6 +154,10 @@ impl Service {
         force: bool,
     ) -> BoxFuture<'_, Result<ReloadPlan, ReloadError>> {
         Box::pin(async move {
+            if !config.open_choices.is_empty() {
+                let choices = config.open_choices.iter().map(ToString::to_string);
+                return Err(ReloadError::Invalid(choices.collect()));
+            }
             let config = if self.observer.config().is_leaving {
                 leaving(&config)
             } else {

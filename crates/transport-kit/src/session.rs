@@ -212,8 +212,6 @@ pub struct SessionInfo {
     pub exactly_once_obstacle: Option<&'static str>,
     /// Whether its broker runs on the machine of the bridge, so that both lose their power together.
     pub is_local: bool,
-    /// The setting `max_sync_delay`, if the file has it.
-    pub max_sync_delay: Option<Duration>,
     /// The preset and the declared limits that apply: fields with their values.
     pub limits: Vec<(&'static str, String)>,
 }

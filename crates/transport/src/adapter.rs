@@ -55,7 +55,6 @@ impl Session for SessionConfig {
             is_at_most_once: false,
             has_qos: true,
             is_local: self.brokers.first.is_local(),
-            max_sync_delay: self.max_sync_delay,
             exactly_once_obstacle: if self.kind == SessionKind::Ephemeral {
                 Some("is ephemeral")
             } else if self.connections > 1 {

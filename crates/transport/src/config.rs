@@ -279,6 +279,9 @@ pub enum SessionKind {
 }
 
 impl SessionKind {
+    /// The expiry of a session that does not expire, MQTT 5 §3.1.2.11.2.
+    pub const NO_EXPIRY: Duration = Duration::from_secs(0xFFFF_FFFF);
+
     /// How many seconds the broker keeps the session; `None` if it does not.
     pub(crate) fn expiry_seconds(self) -> Option<u32> {
         match self {

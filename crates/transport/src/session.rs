@@ -82,6 +82,11 @@ pub(crate) trait SessionRole: Send + Sync {
         async {}
     }
 
+    /// Completes when no message that the broker has now would stay behind with it.
+    fn before_leaving_broker(&self) -> impl Future<Output = ()> + Send {
+        async {}
+    }
+
     /// Whether a SUBSCRIBE has no answer yet.
     fn is_subscribing(&self) -> bool {
         false
@@ -363,7 +368,11 @@ impl MqttSession {
                     biased;
                     cause = connector.reconnect_due(line, credentials) => match cause {
                         ReconnectCause::Credentials => CloseReason::Reconnect,
-                        ReconnectCause::FailBack => CloseReason::Closing,
+                        ReconnectCause::Broker(to) => {
+                            connector.change_broker(to);
+                            side.before_leaving_broker().await;
+                            CloseReason::Closing
+                        }
                     },
                     () = StatusPublisher::will_due(status) => CloseReason::Reconnect,
                 };

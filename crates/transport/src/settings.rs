@@ -26,6 +26,7 @@ use serde::Deserialize;
 use self::binding::MqttBindingSection;
 use self::brokers::BrokersSection;
 pub(crate) use self::brokers::broker_key;
+pub(crate) use self::identity::LIMITED_EXPIRY;
 use self::identity::{IdentitySection, whole_seconds};
 use self::login::LoginSection;
 use self::usage::{CheckedSession, TakenNames};
@@ -91,7 +92,8 @@ struct MqttSessionSection {
     /// How much the broker sends without an acknowledgement, and without dropping a message; up to
     /// half of it may wait for a destination or for a common sync.
     source_window: DeclaredWindow,
-    /// How long a received message may wait for a common sync; the default is `1s`. A shorter time wears a flash card
+    /// How long a received message may wait for a common sync; the default is `1s`, and `100ms` if the
+    /// broker is on this machine and the destination is away. A shorter time wears a flash card
     /// more. A longer one loses more if the broker and the bridge lose their power together.
     #[schemars(transform = duration("0s", "1s"))]
     max_sync_delay: Option<Duration>,
@@ -266,7 +268,7 @@ fn read_session(
     let backoff = fields.connection.reconnect.check(section);
     let connect_timeout = fields.connection.connect_timeout;
     let brokers = fields.brokers.check(section, fields.connection);
-    let identity = fields.identity.check(section);
+    let identity = fields.identity.check(section, fields.preset);
     if section.has("status") && section.has("will") {
         section.key("will").error(
             "a connection has only one will, and `status` uses it",

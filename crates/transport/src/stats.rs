@@ -55,6 +55,8 @@ macro_rules! counters {
             outage: Mutex<Option<Outage>>,
             pub(crate) sent_bytes: Counter,
             pub(crate) received_bytes: Counter,
+            /// The received messages, without the retained ones that a subscription has caused.
+            pub(crate) received_live: Counter,
             $(pub(crate) $name: Counter,)+
         }
 

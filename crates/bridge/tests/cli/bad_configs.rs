@@ -96,7 +96,6 @@ fn the_good_configuration_is_good() {
     insta::assert_snapshot!(said, @r"
     ok: bridge.yaml: sessions 2, routes 1, bindings 1
         at least once: telemetry/cloud
-    note: plant: the broker runs on this machine, so a power cut can cost the last second of messages, which wait for a sync; `max_sync_delay: 100ms` makes that a tenth, but steady traffic can then write 15 GB a day, and not 1.5
     ");
 }
 

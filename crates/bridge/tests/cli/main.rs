@@ -103,7 +103,6 @@ fn check_prints_text_for_people() {
         at least once: telemetry/cloud, commands/plant
         at most once: telemetry/levels
         exactly once: alarms/cloud
-    note: cloud, plant: the broker runs on this machine, so a power cut can cost the last second of messages, which wait for a sync; `max_sync_delay: 100ms` makes that a tenth, but steady traffic can then write 15 GB a day, and not 1.5
     note: alarms: a power cut takes the broker on this machine back to its last save, so messages of QoS 2 can then be lost or arrive twice; only a battery prevents that
     ");
 }

@@ -124,8 +124,8 @@ fn the_minimal_sample_gives_the_expected_settings() {
     );
     assert_eq!(plant.client_id, "plant-7");
     assert_eq!(plant.publisher_client_id, None);
-    let week = Duration::from_secs(7 * 86_400);
-    assert_eq!(plant.kind, SessionKind::Persistent { expiry: week });
+    let expiry = SessionKind::NO_EXPIRY;
+    assert_eq!(plant.kind, SessionKind::Persistent { expiry });
     assert_eq!(plant.login, MqttLogin::default());
     let [route] = config.routes.as_slice() else {
         panic!("one route, not {:?}", config.routes);

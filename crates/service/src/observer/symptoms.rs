@@ -1,4 +1,4 @@
-//! What the counters of the sessions say is wrong.
+//! What the configuration and the counters of the sessions say is wrong.
 
 use bridge_core::Name;
 use bridge_runtime::{ConditionType, Symptom};
@@ -6,6 +6,16 @@ use bridge_transport_kit::SessionStats;
 
 use crate::config::Config;
 use crate::promise::Promise;
+
+/// The choices that the file in use has left open (I43).
+pub(crate) fn open_choices(config: &Config) -> Option<Symptom> {
+    if config.open_choices.is_empty() {
+        return None;
+    }
+    let summary = "the configuration file leaves a choice open that has no safe default";
+    let problems: Vec<_> = config.open_choices.iter().map(|it| &*it.problem).collect();
+    Some(Symptom::new(ConditionType::ChoiceMissing, summary).because(problems.join("; ")))
+}
 
 /// The messages that a source has lost, as far as the bridge can see it (I29).
 pub(crate) fn losses(session: &Name, stats: &SessionStats) -> impl Iterator<Item = Symptom> {

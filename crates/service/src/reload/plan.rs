@@ -139,6 +139,7 @@ pub(crate) async fn plan_with(
         .into_iter()
         .map(|it| it.text)
         .chain(confirmation)
+        .chain(new.open_choices.iter().map(ToString::to_string))
         .collect();
     plan
 }

@@ -21,6 +21,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
 use super::checkpoints::CheckpointTask;
+use super::first_start;
 use super::listener::ListenerTask;
 use super::{CLOSE_TIMEOUT, FolderWriters, REFRESH_INTERVAL, Service, SubstituteTasks, recording};
 use crate::cluster::lease::{Lease, term, term_changed};
@@ -69,7 +70,8 @@ impl Service {
     /// awaited, so a dropped start never leaves sessions running.
     ///
     /// # Errors
-    /// A port is in use, or the data folder cannot be used. The bridge has accepted no message then.
+    /// A port is in use, the data folder cannot be used, or this is the first start and the file leaves a
+    /// choice open. The bridge has accepted no message then.
     pub fn start(
         config: Config,
         mut environment: Environment,
@@ -78,6 +80,7 @@ impl Service {
             if let Some(file) = &environment.file {
                 environment.registry = file.registry().clone();
             }
+            first_start::require_choices(&config).await?;
             let time = ServiceClock::open(&config, &environment).await?;
             let lease = Lease::new(&config, environment.lease_store.clone(), &time.clock)?;
             let lease = lease.map(Arc::new);

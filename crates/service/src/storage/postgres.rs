@@ -14,8 +14,8 @@ use bridge_postgres::DatabaseSection;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-pub(crate) use self::database::shared_state;
 pub use self::database::{check_database, shared_archive, shared_messages, shared_trail};
+pub(crate) use self::database::{may_have_run_in_database, shared_state};
 use super::{OpenStore, StoreContext, StoreProvider};
 use crate::config::lease_owner;
 use crate::config::store::SharedQueue;

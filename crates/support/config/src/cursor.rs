@@ -37,6 +37,7 @@ pub(crate) struct Document<'a> {
 #[derive(Default)]
 pub(crate) struct ReadState {
     errors: Vec<Diagnostic>,
+    open_choices: Vec<Diagnostic>,
     warnings: Vec<Diagnostic>,
     /// The paths of the values that are wrong or missing.
     invalid: BTreeSet<String>,
@@ -155,7 +156,7 @@ impl<'a> Document<'a> {
         for range in state.secrets {
             self.source.hide(range);
         }
-        let mut diagnostics = [state.errors, state.warnings].concat();
+        let mut diagnostics = [state.errors, state.open_choices, state.warnings].concat();
         diagnostics.sort_by_key(|diagnostic| (diagnostic.span.start, diagnostic.span.end));
         Report::new(self.source, diagnostics, state.references)
     }
@@ -360,6 +361,16 @@ impl<'a> Cursor<'a> {
         self.report(Diagnostic::new(DiagnosticLevel::Warning, message, remedy));
     }
 
+    /// Reports an [`OpenChoice`](crate::OpenChoice). `remedy` names the settings that make the choice. The
+    /// caller goes on with settings that let a bridge deliver, and that expose nothing.
+    pub fn must_choose(&self, message: impl Display, remedy: &str) {
+        self.report(Diagnostic::new(
+            DiagnosticLevel::OpenChoice,
+            message,
+            remedy,
+        ));
+    }
+
     /// Reports the field `name` if this section has it, because it would have no effect.
     pub fn no_effect(&self, name: &str, why: &str) {
         if self.has(name) {
@@ -397,6 +408,7 @@ impl<'a> Cursor<'a> {
         let mut state = self.document.state.borrow_mut();
         let list = match diagnostic.severity {
             DiagnosticLevel::Error => &mut state.errors,
+            DiagnosticLevel::OpenChoice => &mut state.open_choices,
             DiagnosticLevel::Warning | DiagnosticLevel::SessionWarning => &mut state.warnings,
         };
         if list.len() < MAX_DIAGNOSTICS {

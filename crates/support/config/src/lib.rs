@@ -60,13 +60,15 @@ pub use memory::MachineMemory;
 pub use nonce::{Nonce, NonceSeed};
 pub use references::References;
 pub use report::source::SourceFile;
-pub use report::{ColorMode, ConfigErrors, Diagnostic, DiagnosticLevel, Report, Warning};
+pub use report::{
+    ColorMode, ConfigErrors, Diagnostic, DiagnosticLevel, OpenChoice, Report, Warning,
+};
 pub use schema::{Schema, Settings};
 pub use secrets::is_credential_header;
 pub use suggest::{did_you_mean, listed};
 
 /// Parses `source`, and lets `read` take the settings from its root. Relative paths begin at
-/// `folder`. The result is `None` if the report has an error.
+/// `folder`. The result is `None` if the report has an error that is no [`OpenChoice`].
 pub fn validate<T>(
     source: SourceFile,
     folder: &Path,
@@ -78,9 +80,8 @@ pub fn validate<T>(
         Err(report) => return (None, report),
     };
     let settings = read(&document.root());
-    let report = document.into_report();
-    let is_valid = report.errors().next().is_none();
-    (settings.filter(|_| is_valid), report)
+    let is_valid = document.root().error_count() == 0;
+    (settings.filter(|_| is_valid), document.into_report())
 }
 
 /// Reads only the section `name` of the file at `path`; `None` if there is no such section. This

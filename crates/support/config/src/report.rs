@@ -39,6 +39,9 @@ pub struct Diagnostic {
 pub enum DiagnosticLevel {
     /// The configuration cannot be used.
     Error,
+    /// No default is safe, so the file has to choose. It is shown as an error, but the settings are still
+    /// read: see [`OpenChoice`].
+    OpenChoice,
     /// The configuration may not do what was meant.
     Warning,
     /// A warning that the session also logs for each of its connections.
@@ -74,7 +77,10 @@ impl Diagnostic {
     }
 
     fn is_warning(&self) -> bool {
-        self.severity != DiagnosticLevel::Error
+        matches!(
+            self.severity,
+            DiagnosticLevel::Warning | DiagnosticLevel::SessionWarning
+        )
     }
 
     /// On one line, for a log.
@@ -129,6 +135,24 @@ impl fmt::Display for Warning {
     /// On one line, for a log.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.diagnostic.on_a_line(&self.file))
+    }
+}
+
+/// A choice that the file has to make, because no default is safe (I43).
+///
+/// It is an error for `check`, for a reload and for a first start. A bridge that already has data
+/// starts all the same, so that an unattended upgrade stops no delivery.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OpenChoice {
+    /// The position in the file and the risk, on one line.
+    pub problem: String,
+    /// What the file can say.
+    pub remedy: String,
+}
+
+impl fmt::Display for OpenChoice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}; {}", self.problem, self.remedy)
     }
 }
 
@@ -222,6 +246,17 @@ impl Report {
     /// The errors, in the order of the file.
     pub fn errors(&self) -> impl Iterator<Item = &Diagnostic> {
         self.diagnostics.iter().filter(|d| !d.is_warning())
+    }
+
+    /// The errors that are only open choices.
+    pub fn open_choices(&self) -> Vec<OpenChoice> {
+        self.errors()
+            .filter(|error| error.severity == DiagnosticLevel::OpenChoice)
+            .map(|choice| OpenChoice {
+                problem: choice.on_a_line(self.file()),
+                remedy: choice.remedy.clone().unwrap_or_default(),
+            })
+            .collect()
     }
 
     /// The warnings, in the order of the file.

@@ -588,6 +588,7 @@ impl Bridge {
             log_level: LogLevel::Info,
             tests: 0,
             references: bridge_service::References::default(),
+            open_choices: Vec::new(),
             redacted: "{}".into(),
             is_leaving: false,
         }

@@ -8,6 +8,7 @@ use bridge_mqtt::{ConnAck, Protocol};
 use bridge_transport_kit::{BrokerLimits, ProbeFinding, ProbeOptions, SessionUse, SkippedBy};
 
 use super::client::RequestError;
+use crate::settings::LIMITED_EXPIRY;
 use crate::{QosUnavailable, RetainUnavailable, SessionConfig};
 
 /// The bridge could not do what the configuration says.
@@ -167,7 +168,15 @@ pub(super) fn session_expiry(config: &SessionConfig, said: &ConnAck) -> Option<P
                     change that at the broker, or accept it";
         return Some(problem(text, &["session_mode: ephemeral"]));
     }
-    let granted = show_duration(Duration::from_secs(granted.into()));
+    let granted = Duration::from_secs(granted.into());
+    if asked == u32::MAX && granted >= LIMITED_EXPIRY {
+        let granted = show_duration(granted);
+        return Some(note(
+            format!("the broker keeps the session for {granted}"),
+            &[],
+        ));
+    }
+    let granted = show_duration(granted);
     let text = format!(
         "the broker keeps the session only for {granted}, so a longer outage loses its messages; raise that \
          at the broker, or accept it"

@@ -14,8 +14,8 @@ pub struct Brokers {
     /// The other brokers, in the order in which they are tried when the one before cannot be
     /// reached.
     pub rest: Vec<Endpoint>,
-    /// How long the session uses another broker before it tries the preferred one again; `None`
-    /// means that it stays until that connection ends.
+    /// How long the session uses another broker before it tries the preferred one again; with `None`,
+    /// a source follows its messages, and a destination stays until that connection ends.
     pub fail_back: Option<Duration>,
 }
 

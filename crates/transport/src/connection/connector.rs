@@ -15,7 +15,7 @@ use tracing::{debug, info, warn};
 
 use super::SharedClient;
 use super::close_cause::CloseCause;
-use super::failover::Failover;
+use super::failover::{FailBack, Failover};
 use crate::config::{SAS_RENEWAL, sas_token};
 use crate::connection::DisconnectReason;
 use crate::dial::gate::ConnectionPermit;
@@ -37,6 +37,8 @@ pub(crate) struct BrokerConnector {
     /// The state for each broker, in the order of the configuration.
     states: Vec<BrokerState>,
     failover: Failover,
+    /// The broker for which the current connection is being closed.
+    next_broker: Option<usize>,
 }
 
 #[derive(Debug)]
@@ -64,8 +66,8 @@ struct BrokerState {
 pub(crate) enum ReconnectCause {
     /// The credentials have changed, or have expired.
     Credentials,
-    /// The preferred broker is available again.
-    FailBack,
+    /// The session changes to the broker with this position in the list.
+    Broker(usize),
 }
 
 impl BrokerConnector {
@@ -101,8 +103,9 @@ impl BrokerConnector {
             })
             .collect();
         Self {
-            failover: Failover::new(states.len(), config.brokers.fail_back),
+            failover: Failover::new(states.len(), FailBack::of(&config, role.subscribes())),
             states,
+            next_broker: None,
             context: ConnectContext {
                 login: config.credentials.login(CredentialStore::SERVER, source),
                 config,
@@ -241,7 +244,11 @@ impl BrokerConnector {
             // A line that breaks must not take a source away from its waiting messages.
             _ => has_worked,
         };
-        if !stays {
+        let received = self.context.counters.received_live.get();
+        self.failover.note_received(received);
+        if let Some(to) = self.next_broker.take() {
+            self.failover.change(to);
+        } else if !stays {
             self.failover.next();
         }
     }
@@ -255,18 +262,15 @@ impl BrokerConnector {
     ) -> ReconnectCause {
         let (at, context) = (self.failover.at(), &self.context);
         let broker = context.endpoint(at).to_string();
-        let Some((first, state)) = self.states.first().zip(self.states.get(at)) else {
+        let Some(state) = self.states.get(at) else {
             return pending().await;
         };
         let renewal = tokio::select! {
             biased;
             () = context.renew_credentials(line, credentials) => ReconnectCause::Credentials,
-            () = context.preferred_reachable(&mut self.failover, first) => ReconnectCause::FailBack,
+            to = context.change_due(&mut self.failover, &self.states) => ReconnectCause::Broker(to),
             never = context.watch_certificate(at, state) => never,
         };
-        if renewal == ReconnectCause::FailBack {
-            self.failover.fail_back_now();
-        }
         let config = &self.context.config;
         match renewal {
             ReconnectCause::Credentials => info!(
@@ -276,7 +280,7 @@ impl BrokerConnector {
                 broker,
                 "the credentials or the TLS files have changed, or the token has expired: reconnecting"
             ),
-            ReconnectCause::FailBack => info!(
+            ReconnectCause::Broker(0) => info!(
                 event = "session_fails_back",
                 session = %config.name,
                 role = self.context.role.name(),
@@ -284,8 +288,20 @@ impl BrokerConnector {
                 preferred = %config.brokers.first,
                 "the preferred broker is available again: returning to it"
             ),
+            ReconnectCause::Broker(to) => info!(
+                event = "session_looks_for_messages",
+                session = %config.name,
+                broker,
+                other = %self.context.endpoint(to),
+                "the preferred broker is silent: looking for messages at the broker that the session has used before"
+            ),
         }
         renewal
+    }
+
+    /// The next connection goes to the broker `to`.
+    pub(crate) const fn change_broker(&mut self, to: usize) {
+        self.next_broker = Some(to);
     }
 }
 
@@ -370,24 +386,29 @@ impl ConnectContext {
         pending().await
     }
 
-    /// Completes when the preferred broker can be reached again. The first check is after the time
-    /// `fail_back`.
-    async fn preferred_reachable(&self, failover: &mut Failover, state: &BrokerState) {
-        while let Some(when) = failover.next_failback_check() {
-            sleep(when.saturating_sub(self.clock.monotonic())).await;
-            match self.reach(0, state).await {
-                Ok(()) => return,
-                Err(disconnect_reason) => debug!(
-                    session = %self.config.name,
-                    role = self.role.name(),
-                    broker = %self.config.brokers.first,
-                    reason = %disconnect_reason,
-                    "the preferred broker is still not available"
-                ),
+    /// Completes when the planned change of `failover` is due, and its broker can be reached. Returns that broker.
+    async fn change_due(&self, failover: &mut Failover, states: &[BrokerState]) -> usize {
+        while let Some(change) = failover.planned_change(self.role.publishes())
+            && let Some(state) = states.get(change.to)
+        {
+            sleep(change.due.saturating_sub(self.clock.monotonic())).await;
+            let has_messages = failover.note_received(self.counters.received_live.get());
+            let stays_at_first = failover.at() == 0 && (has_messages || self.role.publishes());
+            if !stays_at_first {
+                match self.reach(change.to, state).await {
+                    Ok(()) => return change.to,
+                    Err(disconnect_reason) => debug!(
+                        session = %self.config.name,
+                        role = self.role.name(),
+                        broker = %self.endpoint(change.to),
+                        reason = %disconnect_reason,
+                        "the broker is still not available"
+                    ),
+                }
             }
-            failover.preferred_unavailable(self.clock.monotonic());
+            failover.postpone(self.clock.monotonic());
         }
-        pending::<()>().await;
+        pending().await
     }
 }
 

@@ -1,30 +1,91 @@
 //! Decides which broker of the list is next: the pure part of `connector`.
+//!
+//! A source reads one broker at a time, but messages can wait at each broker that has its session. So
+//! unless the file has a `fail_back`, a source follows its messages (I43):
+//!
+//! - At another broker, it returns to the first one.
+//! - If the first one is silent, it goes back to the broker that it has left. The publishers may have
+//!   changed their broker too, and stayed there.
+//!
+//! Each stay that brings no message makes the time until the next stay at that broker four times as long.
 
 use std::time::Duration;
+
+use crate::{SessionConfig, SessionKind};
+
+/// The time until a source changes to a broker that had messages at the last stay.
+const SHORTEST_STAY: Duration = Duration::from_secs(5);
+/// After this many empty stays at the first broker, the time until the next one no longer grows. It is 320 s then.
+const MAX_BACKOFF_STEPS: u32 = 3;
+/// After this many empty stays, a source no longer looks at the other broker. The last one follows a
+/// silence of 21 minutes.
+const MAX_EMPTY_STAYS: u32 = 5;
+
+/// When a session leaves a broker that works.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum FailBack {
+    Never,
+    /// It returns to the first broker after this time.
+    After(Duration),
+    /// It follows its messages. `is_kept` says that a broker keeps them while the session is elsewhere.
+    Following {
+        is_kept: bool,
+    },
+}
+
+/// A planned change of the broker.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct BrokerChange {
+    pub(crate) due: Duration,
+    pub(crate) to: usize,
+}
 
 /// The choice among several brokers, which are numbered by their position in the list. All instants
 /// are times of [`bridge_core::Clock::monotonic`].
 #[derive(Debug, Clone)]
 pub(crate) struct Failover {
     count: usize,
-    fail_back: Option<Duration>,
+    fail_back: FailBack,
     at: usize,
     /// How many brokers were tried since the last connection or the last complete round.
     tried: usize,
-    /// When the session connected to the current broker, or when the preferred broker was last
-    /// found to be unavailable.
-    connected_at: Option<Duration>,
+    /// When the session connected to the current broker, or when a change was last postponed.
+    waits_since: Option<Duration>,
+    /// The broker from which the session has last returned to the first one.
+    left: Option<usize>,
+    /// How many stays at the first broker have begun since its last message.
+    empty_at_first: u32,
+    /// The same for the other brokers.
+    empty_at_other: u32,
+    /// The number of received messages at the latest look.
+    received: u64,
+}
+
+impl FailBack {
+    pub(crate) const fn of(config: &SessionConfig, is_source: bool) -> Self {
+        match config.brokers.fail_back {
+            Some(after) => Self::After(after),
+            None if is_source => Self::Following {
+                is_kept: matches!(config.kind, SessionKind::Persistent { .. }),
+            },
+            None => Self::Never,
+        }
+    }
 }
 
 impl Failover {
     /// Begins with the first broker, which is the preferred one.
-    pub(crate) const fn new(count: usize, fail_back: Option<Duration>) -> Self {
+    pub(crate) const fn new(count: usize, fail_back: FailBack) -> Self {
         Self {
             count,
             fail_back,
             at: 0,
             tried: 0,
-            connected_at: None,
+            waits_since: None,
+            left: None,
+            empty_at_first: 0,
+            empty_at_other: 0,
+            received: 0,
         }
     }
 
@@ -36,12 +97,30 @@ impl Failover {
     /// Records that the session is connected.
     pub(crate) const fn connected(&mut self, now: Duration) {
         self.tried = 0;
-        self.connected_at = Some(now);
+        self.waits_since = Some(now);
     }
 
-    /// Changes to the next broker. Returns whether all brokers have been tried.
+    /// Takes the number of messages that the session has received so far. Returns whether the current
+    /// broker has sent one since the last call.
+    pub(crate) const fn note_received(&mut self, received: u64) -> bool {
+        if received == self.received {
+            return false;
+        }
+        self.received = received;
+        if self.at == 0 {
+            self.empty_at_first = 0;
+        } else {
+            self.empty_at_other = 0;
+        }
+        true
+    }
+
+    /// Changes to the next broker, because this one has failed. Returns whether all brokers have been tried.
     pub(crate) const fn next(&mut self) -> bool {
-        self.connected_at = None;
+        self.waits_since = None;
+        if self.at == 0 {
+            self.empty_at_other = 1;
+        }
         self.at = if self.at + 1 < self.count {
             self.at + 1
         } else {
@@ -55,25 +134,45 @@ impl Failover {
         all
     }
 
-    /// When to try the preferred broker again; `None` if it is in use, or if no `fail_back` is
-    /// configured.
-    pub(crate) fn next_failback_check(&self) -> Option<Duration> {
-        if self.at == 0 {
-            return None;
+    /// The next change away from a broker that works, if there is one. A connection that `publishes` stays
+    /// at the first broker, because the subscribers of its messages are expected there.
+    pub(crate) fn planned_change(&self, publishes: bool) -> Option<BrokerChange> {
+        let stay = |empty_stays| SHORTEST_STAY * 4_u32.pow(empty_stays);
+        let (to, wait) = match self.fail_back {
+            FailBack::After(wait) if self.at > 0 => (0, wait),
+            FailBack::Following { .. } if self.at > 0 => {
+                (0, stay(self.empty_at_first.min(MAX_BACKOFF_STEPS)))
+            }
+            FailBack::Following { is_kept } if !publishes => {
+                // An ephemeral session misses the messages of the first broker during each stay.
+                let most = if is_kept { MAX_EMPTY_STAYS } else { 1 };
+                if self.empty_at_other >= most {
+                    return None;
+                }
+                (self.left?, stay(self.empty_at_other))
+            }
+            _ => return None,
+        };
+        let due = self.waits_since?.saturating_add(wait);
+        Some(BrokerChange { due, to })
+    }
+
+    /// Begins the wait for the planned change again.
+    pub(crate) const fn postpone(&mut self, now: Duration) {
+        self.waits_since = Some(now);
+    }
+
+    /// The broker `to` is used next.
+    pub(crate) const fn change(&mut self, to: usize) {
+        if to == 0 {
+            self.left = Some(self.at);
+            self.empty_at_first = self.empty_at_first.saturating_add(1);
+        } else {
+            self.empty_at_other = self.empty_at_other.saturating_add(1);
         }
-        Some(self.connected_at?.saturating_add(self.fail_back?))
-    }
-
-    /// Records that the preferred broker is still not available.
-    pub(crate) const fn preferred_unavailable(&mut self, now: Duration) {
-        self.connected_at = Some(now);
-    }
-
-    /// The preferred broker is available again: it is used next.
-    pub(crate) const fn fail_back_now(&mut self) {
-        self.at = 0;
+        self.at = to;
         self.tried = 0;
-        self.connected_at = None;
+        self.waits_since = None;
     }
 }
 
@@ -85,7 +184,7 @@ mod tests {
 
     #[test]
     fn the_next_broker_is_used_when_one_is_of_no_use_and_the_first_after_the_last() {
-        let mut failover = Failover::new(3, None);
+        let mut failover = Failover::new(3, FailBack::Never);
         let mut tried = Vec::new();
         for _ in 0..4 {
             let at = failover.at();
@@ -96,7 +195,7 @@ mod tests {
 
     #[test]
     fn each_connection_starts_a_new_round() {
-        let mut failover = Failover::new(3, None);
+        let mut failover = Failover::new(3, FailBack::Never);
         failover.next();
         failover.next();
         failover.connected(MINUTE);
@@ -108,37 +207,71 @@ mod tests {
 
     #[test]
     fn one_broker_alone_is_a_whole_round() {
-        let mut failover = Failover::new(1, Some(MINUTE));
+        let mut failover = Failover::new(1, FailBack::Following { is_kept: true });
         failover.connected(MINUTE);
-        assert_eq!(failover.next_failback_check(), None);
+        assert_eq!(failover.planned_change(false), None);
         assert!(failover.next());
         assert_eq!(failover.at(), 0);
     }
 
     #[test]
     fn the_first_is_looked_for_again_when_asked_to() {
-        let mut failover = Failover::new(2, Some(MINUTE));
+        let mut failover = Failover::new(2, FailBack::After(MINUTE));
+        let due = |failover: &Failover| Some(failover.planned_change(false)?.due);
         failover.connected(MINUTE);
-        assert_eq!(failover.next_failback_check(), None, "it is the first");
+        assert_eq!(due(&failover), None, "it is the first");
         failover.next();
-        assert_eq!(
-            failover.next_failback_check(),
-            None,
-            "there is no connection"
-        );
+        assert_eq!(due(&failover), None, "there is no connection");
         failover.connected(MINUTE * 5);
-        assert_eq!(failover.next_failback_check(), Some(MINUTE * 6));
-        failover.preferred_unavailable(MINUTE * 6);
-        assert_eq!(failover.next_failback_check(), Some(MINUTE * 7));
-        failover.fail_back_now();
-        assert_eq!((failover.at(), failover.next_failback_check()), (0, None));
+        assert_eq!(due(&failover), Some(MINUTE * 6));
+        failover.postpone(MINUTE * 6);
+        assert_eq!(due(&failover), Some(MINUTE * 7));
+        failover.change(0);
+        failover.connected(MINUTE * 7);
+        assert_eq!((failover.at(), due(&failover)), (0, None));
+    }
+
+    /// The seconds of the first stays after a failover, if only the broker `busy` has messages.
+    fn stays(fail_back: FailBack, publishes: bool, busy: Option<usize>) -> Vec<u64> {
+        let (mut failover, mut stays) = (Failover::new(2, fail_back), Vec::new());
+        failover.next();
+        for received in 1..=12 {
+            failover.connected(Duration::ZERO);
+            let Some(change) = failover.planned_change(publishes) else {
+                break;
+            };
+            if busy == Some(failover.at()) {
+                failover.note_received(received);
+            }
+            stays.push(change.due.as_secs());
+            failover.change(change.to);
+        }
+        stays
     }
 
     #[test]
-    fn without_fail_back_the_preferred_broker_is_not_tried_again() {
-        let mut failover = Failover::new(2, None);
-        failover.next();
-        failover.connected(MINUTE);
-        assert_eq!(failover.next_failback_check(), None);
+    fn a_destination_stays_with_a_broker_that_works() {
+        assert_eq!(stays(FailBack::Never, true, None), [0_u64; 0]);
+    }
+
+    #[test]
+    fn i43_a_source_spends_its_time_at_the_broker_that_has_the_messages() {
+        for is_kept in [true, false] {
+            let found = stays(FailBack::Following { is_kept }, false, Some(1));
+            assert_eq!(found, [5, 5, 20, 5, 80, 5, 320, 5, 320, 5, 320, 5]);
+        }
+    }
+
+    #[test]
+    fn a_source_without_messages_ends_at_the_first_broker() {
+        let stays = |is_kept| stays(FailBack::Following { is_kept }, false, None);
+        assert_eq!(stays(true), [5, 20, 20, 80, 80, 320, 320, 1_280, 320]);
+        assert_eq!(stays(false), [5]);
+    }
+
+    #[test]
+    fn a_connection_that_also_publishes_returns_once() {
+        let following = FailBack::Following { is_kept: true };
+        assert_eq!(stays(following, true, Some(1)), [5]);
     }
 }

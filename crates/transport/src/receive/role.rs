@@ -284,6 +284,26 @@ impl SessionRole for &ReaderRole {
         }
     }
 
+    /// An ephemeral session is emptied in [`Self::before_reconnect`].
+    async fn before_leaving_broker(&self) {
+        if !self.reception.is_kept {
+            return;
+        }
+        let leaving = async {
+            while !self.backlog().caught_up().await {
+                // The subscriptions have changed, or have no answer yet.
+                self.subscriptions.until_answered().await;
+            }
+            // A message that is forwarded but not acknowledged would come again at the next stay.
+            self.acks.begin_leaving();
+            let timeout_for_acks = self.config().answer_timeout;
+            // What has not settled by then stays with the broker.
+            let _ = timeout(timeout_for_acks, self.reception.inbox.wait_until_at_most(0)).await;
+            self.acks.line.fully_acknowledged(timeout_for_acks).await;
+        };
+        self.reception.closed.run_until_cancelled(leaving).await;
+    }
+
     fn is_subscribing(&self) -> bool {
         self.subscriptions.subscriber().may_cause_close()
     }

@@ -180,26 +180,8 @@ impl SessionLifecycle {
                 reason_string = connack.reason_string,
                 "connected to the broker"
             );
-            self.warn_without_fail_back(broker);
         }
         self.log_overrides(broker, connack);
-    }
-
-    /// Warns if a source stays at `broker` while its first broker may keep messages for it.
-    fn warn_without_fail_back(&self, broker: &Endpoint) {
-        let brokers = &self.config.brokers;
-        let stays = *broker != brokers.first && brokers.fail_back.is_none();
-        if stays && self.role.subscribes() && self.config.kind.expiry_seconds().is_some() {
-            warn!(
-                event = "session_does_not_fail_back",
-                session = %self.config.name,
-                %broker,
-                preferred = %brokers.first,
-                "the source stays at this broker, so the messages that wait at the preferred broker \
-                 do not arrive, and are lost when the session expires there; set `fail_back`, unless \
-                 the brokers share their sessions"
-            );
-        }
     }
 
     /// Logs the values that the broker has set differently from the request, once for each change.

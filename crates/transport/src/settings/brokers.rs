@@ -22,8 +22,8 @@ pub(super) struct BrokersSection {
     #[schemars(transform = at_least_one("URL"), transform = one_or_list)]
     url: Vec<String>,
     /// When the session has been connected to another broker of the list for this time, the bridge
-    /// tries the first one again; without this field, the session stays with a broker until the
-    /// connection ends.
+    /// tries the first one again; without this field, a source returns after 5 s and looks for
+    /// messages at both brokers, and a destination stays with a broker until the connection ends.
     #[schemars(transform = duration("1s", "30d"))]
     fail_back: Option<Duration>,
     /// The HTTP request that opens a `ws` or `wss` connection; its path is in the URL.

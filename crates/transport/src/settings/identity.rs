@@ -8,10 +8,13 @@ use bridge_transport_kit::{Mode, Suffix};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::config::SessionKind;
+use crate::config::{Preset, SessionKind};
 
 /// The longest text, MQTT 5 §1.5.4.
 pub(super) const MAX_BYTES: usize = 65_535;
+/// The default expiry where a session must not stay for ever: a replica may never return, and a cloud
+/// service may refuse a longer one.
+pub(crate) const LIMITED_EXPIRY: Duration = Duration::from_hours(7 * 24);
 
 #[derive(Deserialize, JsonSchema)]
 pub(super) struct IdentitySection {
@@ -24,16 +27,18 @@ pub(super) struct IdentitySection {
     publisher_client_id: Option<String>,
     /// What is added to the client ids, so that several replicas can share this file.
     client_id_suffix: Option<Suffix>,
-    /// What the broker keeps while the bridge is disconnected; the default is `persistent`, and with
-    /// a `client_id_suffix` it is `ephemeral`.
+    /// What the broker keeps while the bridge is disconnected; the default is `persistent`. With a
+    /// `client_id_suffix` and without `assert_stable_client_identity`, a source has to name its mode, and a
+    /// destination is `ephemeral`.
     session_mode: Option<Mode>,
     /// `true` confirms that the hostname of this replica never changes; a persistent session with
     /// `client_id_suffix: hostname` needs that.
     assert_stable_client_identity: bool,
     /// How long the broker keeps a persistent session while the bridge is disconnected; only for
-    /// MQTT 5.
-    #[schemars(transform = duration("1s", "49000d"), extend("default" = "7d"))]
-    session_expiry: Duration,
+    /// MQTT 5. By default the session does not expire; with a `preset` or a `client_id_suffix`, the
+    /// default is `7d`.
+    #[schemars(transform = duration("1s", "49000d"))]
+    session_expiry: Option<Duration>,
 }
 
 /// The client ids of a session on this machine, and its mode.
@@ -47,7 +52,7 @@ pub(super) struct ClientIds {
 }
 
 impl IdentitySection {
-    pub(super) fn check(&self, section: &Cursor<'_>) -> Option<ClientIds> {
+    pub(super) fn check(&self, section: &Cursor<'_>, preset: Option<Preset>) -> Option<ClientIds> {
         let decisive = [
             "client_id_suffix",
             "session_mode",
@@ -59,6 +64,7 @@ impl IdentitySection {
         let suffix = self.client_id_suffix;
         let mode = self.session_mode.unwrap_or(match suffix {
             None => Mode::Persistent,
+            Some(Suffix::Hostname) if self.assert_stable_client_identity => Mode::Persistent,
             Some(_) => Mode::Ephemeral,
         });
         self.check_combination(section, mode);
@@ -69,7 +75,12 @@ impl IdentitySection {
             );
             SessionKind::Ephemeral
         } else {
-            let expiry = self.session_expiry;
+            let default = if preset.is_some() || suffix.is_some() {
+                LIMITED_EXPIRY
+            } else {
+                SessionKind::NO_EXPIRY
+            };
+            let expiry = self.session_expiry.unwrap_or(default);
             whole_seconds(&section.at("session_expiry"), expiry);
             SessionKind::Persistent { expiry }
         };

@@ -123,7 +123,7 @@ impl CheckedSession {
         self.check_no_local(session);
         self.warn_of_overlaps(session);
         self.warn_of_copies(session);
-        self.warn_of_ephemeral_source(session);
+        self.require_mode_of_source(session);
         let (no_local, echoes) = self.no_local(session);
         ConfiguredSession {
             no_local,
@@ -312,13 +312,14 @@ impl CheckedSession {
         }
     }
 
-    /// Warns about a source whose session is ephemeral only because of its suffix.
-    fn warn_of_ephemeral_source(&self, session: &SessionSection<'_>) {
+    /// A source whose client id may change has no safe default: an ephemeral session loses messages, and a
+    /// persistent one is left behind with them. Until the file chooses, the session is ephemeral.
+    fn require_mode_of_source(&self, session: &SessionSection<'_>) {
         let is_default = self.mode == Mode::Ephemeral && !session.section.has("session_mode");
         if is_default && session.roles().source {
-            session.section.key("client_id_suffix").warn(
-                "with a suffix, a session is ephemeral by default: the broker keeps nothing for it, so this source \
-                 loses messages when a replica restarts",
+            session.section.key("client_id_suffix").must_choose(
+                "a source with a suffix has to name its `session_mode`: the broker keeps nothing for an ephemeral \
+                 session, so it loses messages when a replica restarts",
                 &format!(
                     "if the hostnames never change, write {DURABLE_MEMBER}; otherwise use `session_mode: exclusive` \
                      instead of the suffix; to accept the loss, write `session_mode: ephemeral`"

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use bridge_core::Sink;
-use bridge_testkit::{Behaviour, Proxy, RawConnAck, RawPacket, wait_until};
+use bridge_testkit::{Behaviour, Proxy, RawConnAck, RawPacket, RawPublish, wait_until};
 use bridge_transport::Brokers;
 
-use crate::common::{DEADLINE, session, tcp, up, within, writer};
+use crate::common::{DEADLINE, next, reader, session, subscribed, take, tcp, up, within, writer};
 use crate::connectivity::{deliver, message};
 use crate::world::{accepting, behaving};
 
@@ -100,4 +100,35 @@ async fn the_first_is_used_again_when_asked_to_and_nothing_is_lost() {
         "{stats:?}"
     );
     within("it closes", writer.close()).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn i43_a_source_returns_to_its_first_broker_when_the_messages_of_the_second_have_settled() {
+    let sending = |payload| {
+        let message = RawPublish::new("t", payload).qos(1).id(1);
+        behaving(Behaviour::new().after_subscribe([message]))
+    };
+    let (first, second) = (sending("first"), sending("second"));
+    let mut line = Proxy::start(first.port()).await;
+    line.refuse().await;
+    let brokers = Brokers {
+        first: tcp(line.port()),
+        rest: vec![tcp(second.port())],
+        fail_back: None,
+    };
+    let reader = reader(session(brokers, "r"), "t");
+    subscribed(&reader).await;
+    let unsettled = next(&reader).await;
+    line.accept().await;
+    tokio::time::sleep(Duration::from_secs(15)).await;
+    assert_eq!(first.connects().len(), 0, "a message of the second is open");
+    unsettled.acknowledge.settled();
+    while take(&reader).await.payload != "first" {}
+    let packets = second.packets();
+    assert!(
+        packets
+            .iter()
+            .any(|it| matches!(it, (0, RawPacket::Ack(_))))
+    );
+    assert_eq!(reader.stats().connection_losses, 0);
 }

@@ -6,7 +6,7 @@ use bridge_core::{QoS, Sink, Source};
 use bridge_testkit::{Behaviour, CutMode, Proxy, RawConnAck, ScriptedBroker, wait_until};
 use bridge_transport::{MqttLogin, Password, Secret, Tls, Trust};
 
-use crate::common::{DEADLINE, config, message, publish, reader, subscribed, up, writer};
+use crate::common::{DEADLINE, config, message, publish, subscribed, up, writer};
 use crate::lines::Lines;
 use crate::world::{accepting, behaving, clock};
 
@@ -36,24 +36,6 @@ async fn an_outage_is_logged_once_however_many_attempts_it_takes() {
             "session_closed"
         ]
     );
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_source_that_stays_at_its_second_broker_warns_of_the_messages_at_the_first() {
-    let broker = accepting();
-    let mut first = Proxy::start(broker.port()).await;
-    first.refuse().await;
-    for fail_back in [None, Some(Duration::from_mins(5))] {
-        let lines = Lines::listen();
-        let mut settings = config(first.port(), "r");
-        settings.brokers.rest = vec![config(broker.port(), "r").brokers.first];
-        settings.brokers.fail_back = fail_back;
-        let reader = reader(settings, "t");
-        subscribed(&reader).await;
-        reader.close().await;
-        let warns = lines.text().contains("session_does_not_fail_back");
-        assert_eq!(warns, fail_back.is_none(), "{}", lines.text());
-    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,8 +1,6 @@
 //! What `check` says about a broker that loses its power together with the bridge. These are no warnings, because
 //! a file cannot say whether the machine has a battery.
 
-use std::collections::BTreeSet;
-
 use bridge_core::Name;
 use bridge_runtime::{BindingSpec, RouteSpec};
 use bridge_service::{Config, Promise};
@@ -10,7 +8,7 @@ use bridge_transport_kit::Roles;
 
 /// The notes for the routes with a broker on this machine.
 pub(super) fn notes(config: &Config) -> Vec<String> {
-    let (mut sessions, mut routes, mut exactly_once) = (BTreeSet::new(), Vec::new(), Vec::new());
+    let (mut routes, mut exactly_once) = (Vec::new(), Vec::new());
     let local = |name: &Name| {
         let info = config.sessions.get(name)?.info(Roles::SOURCE);
         info.is_local.then_some(info)
@@ -24,19 +22,11 @@ pub(super) fn notes(config: &Config) -> Vec<String> {
         if route.bindings.iter().any(is_at_risk) {
             exactly_once.push(route.name.as_str());
         }
-        if let Some(source) = source.filter(|_| config.shared_queue().is_none()) {
-            let has_default_delay = source.max_sync_delay.is_none();
-            sessions.extend(has_default_delay.then_some(route.source.as_str()));
-            routes.extend(counts_duplicates(route).then_some(route.name.as_str()));
+        if source.is_some() && config.shared_queue().is_none() && counts_duplicates(route) {
+            routes.push(route.name.as_str());
         }
     }
     let notes = [
-        (
-            Vec::from_iter(sessions),
-            "the broker runs on this machine, so a power cut can cost the last second of messages, which wait for \
-             a sync; `max_sync_delay: 100ms` makes that a tenth, but steady traffic can then write 15 GB a day, \
-             and not 1.5",
-        ),
         (
             exactly_once,
             "a power cut takes the broker on this machine back to its last save, so messages of QoS 2 can then \

@@ -246,7 +246,11 @@ fn an_echo_from_one_broker_is_a_warning_and_so_is_an_overlap_on_mqtt_3_1_1() {
             XYZ,
             "appear again at `a`",
         ),
-        ("client_id_suffix: nonce", XYZ, "each replica receives"),
+        (
+            "client_id_suffix: nonce, session_mode: ephemeral",
+            XYZ,
+            "each replica receives",
+        ),
         (
             "protocol: 3.1.1",
             &overlapping,

@@ -72,7 +72,7 @@ fn i16_identities() {
         ),
         (
             "an assertion for an ephemeral session",
-            mode("    client_id_suffix: hostname\n    assert_stable_client_identity: true"),
+            mode("    client_id_suffix: nonce\n    assert_stable_client_identity: true"),
         ),
         (
             "an expiry for an ephemeral session",

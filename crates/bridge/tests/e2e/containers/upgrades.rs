@@ -25,7 +25,7 @@ config: |
   threads: 1
   sessions:
     alarms: { url: "mqtt://plant.example.com", client_id: alarms, session_mode: exclusive }
-    group: { url: "mqtt://plant.example.com", client_id: group, client_id_suffix: hostname }
+    group: { url: "mqtt://plant.example.com", client_id: group, client_id_suffix: hostname, session_mode: ephemeral }
     hooks: { url: "http://0.0.0.0:8088/in" }
     cloud:
       url: mqtts://cloud.example.com

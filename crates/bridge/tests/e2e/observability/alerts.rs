@@ -642,6 +642,29 @@ async fn by_hand(views: &Views) {
     views.end(&env.bridge, Type::SessionLeftBehind).await;
 }
 
+async fn choice_missing(views: &Views) {
+    let chosen = "session_mode: ephemeral";
+    let config = |it| {
+        with_admin(it)
+            .plant("client_id_suffix: nonce")
+            .plant(chosen)
+    };
+    let mut env = Fixture::start(config).await;
+    env.stop().await;
+    env.replace(chosen, "# no mode");
+    env.start_again().await;
+    views
+        .show(&env.bridge, Type::ChoiceMissing, "leaves a choice open")
+        .await;
+    let port = env.bridge.monitor_port();
+    views.prometheus.watch(port);
+    fires(&views.prometheus, port, "BridgeChoiceMissing", async || {
+        env.replace("# no mode", chosen);
+    })
+    .await;
+    views.end(&env.bridge, Type::ChoiceMissing).await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long suite: it waits for the alerts of Prometheus"]
 async fn i32_each_condition_and_each_alert_is_there_with_its_cause_and_ends_with_it() {
@@ -661,6 +684,7 @@ async fn i32_each_condition_and_each_alert_is_there_with_its_cause_and_ends_with
         no_active_replica(watch),
         certificate_ends(watch),
         by_hand(watch),
+        Box::pin(choice_missing(watch)),
         Box::pin(members(watch)),
         Box::pin(flow::all(watch)),
     );

@@ -161,7 +161,10 @@ async fn share_the_work(
     const SHARED: u64 = 1_500;
     let broker = Mosquitto::builder().terse().start().await;
     let replicas = Replicas::start(
-        &file(&broker, &format!("client_id_suffix: {suffix}")),
+        &file(
+            &broker,
+            &format!("client_id_suffix: {suffix}, session_mode: ephemeral"),
+        ),
         program,
     )
     .await;
@@ -248,7 +251,7 @@ async fn i07_a_replica_that_is_killed_and_comes_back_under_its_name_loses_nothin
 /// them in its own folder, and sends them when it runs again.
 async fn one_of_three_is_stopped_amid(delivery: &str, queue: &str, queues: bool) {
     let broker = Mosquitto::builder().terse().start().await;
-    let file = file(&broker, "client_id_suffix: nonce");
+    let file = file(&broker, "client_id_suffix: nonce, session_mode: ephemeral");
     let mut file = file.replace("out: { ", &format!("out: {{ queue: {{ {queue} }}, "));
     file.push_str("    delivery: ");
     file.push_str(delivery);
@@ -311,7 +314,7 @@ async fn one_of_three_is_stopped_amid(delivery: &str, queue: &str, queues: bool)
 #[ignore = "long suite: it keeps three replicas under load"]
 async fn replicas_go_over_to_another_file_and_roll_and_nothing_is_lost() {
     let broker = Mosquitto::builder().terse().start().await;
-    let file = file(&broker, "client_id_suffix: nonce");
+    let file = file(&broker, "client_id_suffix: nonce, session_mode: ephemeral");
     let mut replicas = Replicas::start(&file, plain).await;
     for bridge in &replicas.bridges {
         eventually("it is live", || bridge.stderr().contains("binding_live")).await;

@@ -355,19 +355,30 @@ async fn syncs_in_an_outage(variant: Variant) -> u64 {
 #[tokio::test]
 #[ignore = "long suite: it measures a rate"]
 async fn an_outage_syncs_as_rarely_as_the_window_of_the_source_allows() {
+    let saving = || Variant {
+        session: "max_sync_delay: 1s",
+        ..Variant::default()
+    };
     let on_3_1_1 = |window| Variant {
         protocol: Some("3.1.1"),
         window,
-        ..Variant::default()
+        ..saving()
     };
     let (large, stock, single) = tokio::join!(
-        syncs_in_an_outage(Variant::default()),
+        syncs_in_an_outage(saving()),
         syncs_in_an_outage(on_3_1_1(None)),
         syncs_in_an_outage(on_3_1_1(Some(1))),
     );
     assert!(large <= 10 && stock <= 33, "{large} and {stock} syncs");
     // With a window of 1, the source gets one message through for each sync, as fast as the disk is.
     assert!(single >= 10, "{single} syncs");
+}
+
+#[tokio::test]
+#[ignore = "long suite: it measures a rate"]
+async fn i43_the_messages_of_a_local_source_are_synced_within_100_ms_in_an_outage() {
+    let syncs = syncs_in_an_outage(Variant::default()).await;
+    assert!((8..=33).contains(&syncs), "{syncs} syncs");
 }
 
 /// The syncs in a second for the readings of three meters, with these fields at the source session.

@@ -74,7 +74,7 @@ monitor: {{ listen: \"127.0.0.1:{monitor}\" }}
 admin: {{ listen: \"127.0.0.1:{}\", token: {TOKEN} }}
 store: {{ postgres: {{ url: \"{}\", password_file: \"{}\" }} }}
 sessions:
-  plant: {{ url: \"{}\", client_id: pair, client_id_suffix: nonce }}
+  plant: {{ url: \"{}\", client_id: pair, client_id_suffix: nonce, session_mode: ephemeral }}
 routes:
   all:
     from: {{ session: plant, topics: [\"$share/pair/in/#\"], qos: 1 }}

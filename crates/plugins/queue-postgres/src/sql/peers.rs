@@ -75,6 +75,29 @@ impl PostgresDatabase {
         .await
     }
 
+    /// Whether the database has queues, dead letters or a trail of `bridge`.
+    ///
+    /// # Errors
+    /// The database cannot be read.
+    pub async fn knows_bridge(&self, bridge: &str) -> Result<bool, StoreError> {
+        self.query(async |connection: Arc<Connection>| {
+            for table in ["bridge_owner", "bridge_kept", "bridge_trail_segment"] {
+                if !connection.has_table(table).await? {
+                    continue;
+                }
+                let statement = format!("SELECT FROM {table} WHERE bridge = $1 LIMIT 1");
+                let rows = connection
+                    .query_typed(&statement, &[(&bridge, Type::TEXT)])
+                    .await?;
+                if !rows.is_empty() {
+                    return Ok(true);
+                }
+            }
+            Ok(false)
+        })
+        .await
+    }
+
     /// The keys of the queues of `bridge` that have dead letters.
     ///
     /// # Errors

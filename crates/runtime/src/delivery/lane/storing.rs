@@ -93,6 +93,11 @@ impl Lane {
         self.write_at(entry).is_some_and(|at| at <= self.now())
     }
 
+    /// Whether new messages have to wait, because the destination is away or the binding is paused.
+    pub(crate) fn is_halted(&self) -> bool {
+        !self.can_send()
+    }
+
     /// Whether a delayed disk sync would delay messages, and not only acknowledgements. This is the
     /// case if messages have to be stored before they are sent. It is also the case if a message
     /// waits for room that can be made only after the pending writes have ended.

@@ -113,6 +113,9 @@ impl SyncPacer {
                 (group.places, group.bytes) = (group.places + places, group.bytes + bytes);
                 group.grew = if places > 0 { now } else { group.grew };
                 let before = group.due;
+                // This message may be allowed less time than the first one of the group.
+                let age = now.saturating_sub(group.began);
+                group.delay = group.delay.min(age + window.source.max_sync_delay);
                 group.due = group.deadline(window);
                 let delay = group.due.saturating_sub(now);
                 let is_moved = group.due != before;
@@ -414,6 +417,24 @@ mod tests {
         // A window of 20 carries almost 200 messages/s here, and half of it fewer than 100.
         let run = run(source(20, 20, 100_000), 150);
         assert!(run.backlog < 150, "{run:?}");
+    }
+
+    #[test]
+    fn i43_a_message_with_a_short_delay_ends_the_long_group_that_it_joins() {
+        let (mut pacer, mut window) = (SyncPacer::default(), WindowEstimate::default());
+        let mut seen = source(256, 256, 0).expected;
+        seen.is_declared = true;
+        let mut now = Duration::ZERO;
+        let mut arrive = |seen| {
+            now += Duration::from_millis(10);
+            window.observe(seen, now);
+            pacer.arrive((1, 100), &window, || false, now)
+        };
+        let long = SyncDelay::Begin(Duration::from_secs(1));
+        assert!((0..1_000).any(|_| arrive(seen) == long));
+        seen.max_sync_delay = Duration::from_millis(100);
+        assert_eq!(arrive(seen), SyncDelay::Reschedule(seen.max_sync_delay));
+        assert_eq!(arrive(seen), SyncDelay::Unchanged);
     }
 
     #[test]

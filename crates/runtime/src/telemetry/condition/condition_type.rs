@@ -5,7 +5,7 @@ use std::fmt;
 /// How urgent a condition is. The most urgent one sorts first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Severity {
-    /// Messages do not move.
+    /// Messages do not move, or are at risk.
     Critical,
     /// A person should look. Messages move, or wait because of an operator: at a binding that is
     /// paused or removed, or at a standby.
@@ -80,6 +80,9 @@ condition_types! {
     /// A source refuses topic filters.
     FilterDenied "filter_denied", Critical, "BridgeSubscriptionRefused",
         "remove the cause at the source, most often an access rule or a missing queue or stream; the bridge asks again by itself";
+    /// The bridge runs with a file that leaves a choice open, because it already had data (I43).
+    ChoiceMissing "choice_missing", Critical, "BridgeChoiceMissing",
+        "`mqtt-bridge check` shows what the file has to say; until then, no reload is applied, and a bridge without data does not start";
     /// An operator has paused a binding.
     BindingPaused "binding_paused", Warning, "BridgeBindingPaused",
         "resume it with `mqtt-bridge bindings resume`";

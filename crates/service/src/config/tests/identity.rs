@@ -67,6 +67,10 @@ fn i16_every_combination_of_mode_suffix_and_assertion() {
                 let (config, report) = validate(&session(&fields, "x"));
                 let said = said_of_ids(&report);
                 let outcome = match &config {
+                    Some(config) if !config.open_choices.is_empty() => {
+                        let mode = config.identities[&name("a")].mode.as_str();
+                        format!("has to choose, and is {mode} until then")
+                    }
                     Some(config) => {
                         let identity = &config.identities[&name("a")];
                         let session = mqtt(config, "a");
@@ -137,21 +141,39 @@ fn the_destination_of_a_group_wants_client_ids_that_differ() {
 }
 
 #[test]
-fn a_source_that_is_ephemeral_by_default_gets_a_warning() {
+fn i43_a_session_does_not_expire_unless_it_has_a_preset_or_a_suffix() {
+    let week = Duration::from_hours(7 * 24);
+    for (fields, expiry) in [
+        ("", bridge_transport::SessionKind::NO_EXPIRY),
+        (
+            ", session_mode: exclusive",
+            bridge_transport::SessionKind::NO_EXPIRY,
+        ),
+        (", session_expiry: 7d", week),
+        (", preset: thingsboard", week),
+        (
+            ", client_id_suffix: hostname, assert_stable_client_identity: true",
+            week,
+        ),
+    ] {
+        let config = good(&session(fields, "x"));
+        let expected = bridge_transport::SessionKind::Persistent { expiry };
+        assert_eq!(mqtt(&config, "a").kind, expected, "{fields}");
+    }
+}
+
+#[test]
+fn i43_a_source_whose_client_id_may_change_has_to_choose_its_mode() {
     for suffix in ["hostname", "nonce"] {
-        let warned = warnings(&session(
-            &format!(", client_id_suffix: {suffix}"),
-            "$share/g/x",
-        ));
-        assert_eq!(warned.len(), 1, "{warned:?}");
-        assert!(
-            warned[0].contains("loses messages when a replica restarts"),
-            "{warned:?}"
-        );
+        let fields = format!(", client_id_suffix: {suffix}");
+        let choices = good(&session(&fields, "$share/g/x")).open_choices;
+        assert_eq!(choices.len(), 1, "{choices:?}");
+        assert!(choices[0].problem.contains("`session_mode`"), "{choices:?}");
     }
     let destination =
         session("", "x").replace("client_id: \"b\"", "client_id: b, client_id_suffix: nonce");
     assert_eq!(warnings(&destination), Vec::<String>::new());
+    assert_eq!(good(&destination).open_choices, []);
 }
 
 #[test]
@@ -209,7 +231,7 @@ fn client_ids_that_some_brokers_refuse_get_a_warning() {
 fn a_client_id_is_measured_with_its_suffix() {
     let text = |length: usize| {
         let id = "x".repeat(length);
-        session(", client_id_suffix: nonce", "x")
+        session(", client_id_suffix: nonce, session_mode: ephemeral", "x")
             .replace("client_id: a", &format!("client_id: {id}"))
     };
     assert!(validate(&text(65_535 - 9)).0.is_some());

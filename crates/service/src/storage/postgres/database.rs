@@ -25,6 +25,9 @@ use crate::storage::disk::DiskBudget;
 use crate::storage::shared::{Replica, SharedDatabase};
 use crate::storage::{OpenStore, StoreContext, TRAIL};
 
+/// How long a start waits for the database to say whether it is the first one.
+const FIRST_START_TIMEOUT: Duration = Duration::from_secs(10);
+
 pub(super) async fn open(
     context: &StoreContext<'_>,
     queue: &SharedQueue,
@@ -144,6 +147,18 @@ pub(crate) fn shared_state(config: &Config) -> Option<Arc<dyn StateStore>> {
         settings,
         &config.bridge_id,
     )))
+}
+
+/// Whether the database of the shared queue knows this bridge, or cannot say so now. A replica with a new data
+/// folder may belong to a bridge that has run for years.
+pub(crate) async fn may_have_run_in_database(config: &Config) -> bool {
+    let Some(queue) = config.shared_queue() else {
+        return false;
+    };
+    let database = PostgresDatabase::new(queue.database.clone());
+    let asking = database.knows_bridge(config.bridge_id.as_str());
+    // The store reports a database that does not answer.
+    !matches!(timeout(FIRST_START_TIMEOUT, asking).await, Ok(Ok(false)))
 }
 
 /// All messages in the shared queue, with the dead letters, for a search without a running bridge;

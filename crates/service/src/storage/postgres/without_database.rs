@@ -42,6 +42,10 @@ pub fn shared_archive(_: &Config) -> io::Result<Option<Arc<dyn TrailStorage>>> {
     Ok(None)
 }
 
+pub(crate) async fn may_have_run_in_database(_: &Config) -> bool {
+    false
+}
+
 pub(crate) fn shared_state(_: &Config) -> Option<Arc<dyn StateStore>> {
     None
 }

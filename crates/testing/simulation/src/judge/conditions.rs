@@ -263,6 +263,7 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         | Type::Removable
         | Type::Leaving
         | Type::SessionLeftBehind
+        | Type::ChoiceMissing
         | Type::ReloadRejected
         | Type::ReloadWaiting
         | Type::CredentialsNotRenewed
