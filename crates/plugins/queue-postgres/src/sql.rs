@@ -1,8 +1,9 @@
-//! The tables in PostgreSQL: see `sql/schema.sql`.
+//! The tables in PostgreSQL: see [`migrations`].
 
 mod changes;
 mod durability;
 mod message;
+mod migrations;
 mod peers;
 mod progress;
 mod replicas;
@@ -11,7 +12,7 @@ mod schema;
 mod scrub;
 mod trail;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Once};
@@ -26,12 +27,13 @@ use bridge_postgres::{
 };
 use futures_util::TryStreamExt as _;
 use futures_util::future::{join, try_join5};
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Error, Row};
-use tracing::warn;
+use tracing::{error, warn};
 
 use self::changes::REFUSAL_COLUMNS;
 use self::message::SELECT_COLUMNS;
@@ -44,6 +46,7 @@ use crate::database::{
     OpenedQueues, OtherOwner, QueueDatabase, QueueOwner, RetainedUpdates, SettledRange,
     TransactionBatch, TransactionError, block_of, numbers_of,
 };
+use crate::note::OwnerNote;
 
 /// How long a server may take to accept a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -76,6 +79,8 @@ pub struct PostgresDatabase {
     ready: AtomicBool,
     /// Logs the weak settings of the server only once.
     durability_warning: Once,
+    /// The owners whose damaged note has been logged.
+    damaged_notes: Mutex<BTreeSet<String>>,
     commits: CommitTracker,
     /// The highest block that this process has made or loaded.
     highest_block: AtomicU64,
@@ -90,6 +95,7 @@ impl PostgresDatabase {
             redriving: Semaphore::const_new(1),
             ready: AtomicBool::new(false),
             durability_warning: Once::new(),
+            damaged_notes: Mutex::default(),
             commits: CommitTracker::default(),
             highest_block: AtomicU64::new(0),
         }
@@ -142,6 +148,24 @@ impl PostgresDatabase {
         }
         self.pool.put(connection);
         Ok(())
+    }
+
+    /// Without a note that can be read, all messages count as those of the owner's own member. The log keeps the
+    /// text of a damaged note, because its row is deleted when the queues are adopted. It has only names and counts.
+    fn read_note(&self, owner: &str, text: &str) -> OwnerNote {
+        serde_json::from_str(text).unwrap_or_else(|error| {
+            if self.damaged_notes.lock().insert(owner.to_owned()) {
+                error!(
+                    event = "owner_note_damaged",
+                    owner,
+                    note = text,
+                    %error,
+                    "cannot read for which members a queue holds messages; none is lost, but all count \
+                     for the limits of one member"
+                );
+            }
+            OwnerNote::default()
+        })
     }
 
     fn error(&self, action: &'static str, error: impl fmt::Display) -> StoreError {
@@ -819,13 +843,12 @@ impl QueueDatabase for PostgresDatabase {
                 )
                 .await?;
             let other = |row: &Row| {
-                // Without a note that can be read, all messages are those of the owner's own member.
+                let name: String = row.try_get(0)?;
                 let note: Option<&str> = row.try_get(2)?;
-                let note = note.and_then(|note| serde_json::from_str(note).ok());
                 Ok(OtherOwner {
-                    name: row.try_get(0)?,
+                    note: note.map_or_default(|text| self.read_note(&name, text)),
+                    name,
                     replica: row.try_get(1)?,
-                    note: note.unwrap_or_default(),
                 })
             };
             rows.iter().map(other).collect()

@@ -18,17 +18,6 @@ use uuid::Uuid;
 use super::{SqlParameter, message, signed, unsigned};
 use crate::database::{LostCommits, QueueOwner};
 
-/// The table was added without a new version in `bridge_schema`: older programs do not need it.
-pub(super) const CREATE_TABLE: &str = "\
-CREATE TABLE bridge_progress (
-    id       uuid        PRIMARY KEY DEFAULT gen_random_uuid(),
-    owner    text        NOT NULL,
-    token    bigint      NOT NULL,
-    commits  bigint      NOT NULL DEFAULT 0,
-    messages bigint      NOT NULL DEFAULT 0,
-    written  timestamptz NOT NULL DEFAULT now()
-) WITH (fillfactor = 50)";
-
 /// How long the row of a former owner stays after its last transaction.
 const RETENTION: Duration = Duration::from_secs(30 * 86_400);
 

@@ -5,19 +5,11 @@ use bridge_postgres::{ConnectError, Connection, Prepare, TableRights, cause};
 use tokio_postgres::Error;
 use tokio_postgres::error::SqlState;
 
-use super::{BEGIN, durability, one, progress, retained};
+use super::migrations::{LATEST, migrate};
+use super::{BEGIN, durability, one};
 
 /// Only one replica at a time makes the tables. The number is the text `queue` in ASCII.
 const LOCK_SCHEMA: &str = "SELECT pg_advisory_xact_lock(x'7175657565'::bigint)";
-const SCHEMA: &str = include_str!("schema.sql");
-const TRAIL_SCHEMA: &str = include_str!("trail.sql");
-/// Returns a row if an earlier release has made `bridge_owner`. Only then is the table locked.
-const LACKS_COLUMNS: &str = "SELECT FROM pg_attribute WHERE attrelid = to_regclass('bridge_owner') \
-                          HAVING NOT bool_or(attname = 'exchanges')";
-const ADD_COLUMNS: &str = "ALTER TABLE bridge_owner ADD COLUMN IF NOT EXISTS note json, ADD COLUMN IF NOT EXISTS exchanges bytea";
-/// The version of the tables and of their content. The programs of earlier versions cannot read the
-/// present state of steps, trail and archive.
-const VERSION: i32 = 3;
 
 const ALL: TableRights = TableRights::Of("SELECT, INSERT, UPDATE, DELETE");
 /// What a replica needs, beside the right to create tables.
@@ -72,34 +64,20 @@ pub(super) async fn prepare_for_owner(client: &Connection) -> Result<Option<Stri
     Ok(warning)
 }
 
-/// Only an owner raises the version and adds what older tables lack: a reader needs neither, and may lack
-/// the right.
+/// Only an owner migrates existing tables: a reader needs only those of the first migration, and may lack the
+/// right. All migrations are one transaction, so another replica sees all of them or none.
 async fn create(client: &Connection, for_owner: bool) -> Result<(), ConnectError> {
     let made = async {
         client.begin(BEGIN).await?;
         client.batch_execute(LOCK_SCHEMA).await?;
-        if !client.has_table("bridge_schema").await? {
-            client.batch_execute(SCHEMA).await?;
-        }
-        let version = version(client).await?;
-        if is_known(version) && !client.has_table("bridge_trail").await? {
-            client.batch_execute(TRAIL_SCHEMA).await?;
-        }
-        if is_known(version) && for_owner && !client.has_table("bridge_progress").await? {
-            client.batch_execute(progress::CREATE_TABLE).await?;
-        }
-        if is_known(version) && for_owner && !client.has_table("bridge_retained_record").await? {
-            retained::create_table(client).await?;
-        }
-        if is_known(version)
-            && for_owner
-            && !client.query_typed(LACKS_COLUMNS, &[]).await?.is_empty()
-        {
-            client.batch_execute(ADD_COLUMNS).await?;
-        }
-        if is_known(version) && for_owner && version != Some(VERSION) {
-            let raise = format!("UPDATE bridge_schema SET version = {VERSION}");
-            client.batch_execute(&raise).await?;
+        let version = if client.has_table("bridge_schema").await? {
+            version(client).await?
+        } else {
+            migrate(client, 0, LATEST).await?;
+            Some(LATEST)
+        };
+        if let Some(present @ 1..=LATEST) = version {
+            migrate(client, present, if for_owner { LATEST } else { 1 }).await?;
         }
         client.batch_execute("COMMIT").await?;
         Ok::<_, Error>(version)
@@ -126,17 +104,13 @@ async fn version(client: &Connection) -> Result<Option<i32>, Error> {
     one(&client.query_typed(query, &[]).await?, 0)
 }
 
-const fn is_known(version: Option<i32>) -> bool {
-    matches!(version, Some(1..=VERSION))
-}
-
 fn check_version(version: Option<i32>) -> Result<(), ConnectError> {
-    if is_known(version) {
+    if matches!(version, Some(1..=LATEST)) {
         return Ok(());
     }
     Err(ConnectError::Unusable {
         why: format!(
-            "the tables of the queue have version {}, and this program knows version {VERSION}",
+            "the tables of the queue have version {}, and this program knows version {LATEST}",
             version.unwrap_or_default()
         ),
         remedy: "use the program that made them, or a newer one".to_owned(),

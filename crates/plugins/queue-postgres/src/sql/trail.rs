@@ -1,4 +1,4 @@
-//! The trail of all replicas in the database: see `trail.sql`.
+//! The trail of all replicas in the database: see `migrations/1-trail.sql`.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};

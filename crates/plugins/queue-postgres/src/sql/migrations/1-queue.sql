@@ -1,7 +1,7 @@
 -- The tables of the queue that replicas share. Only the bridge changes them.
 
 CREATE TABLE bridge_schema (version int NOT NULL);
-INSERT INTO bridge_schema VALUES (3);
+INSERT INTO bridge_schema VALUES (1);
 
 -- Who owns queues. Every transaction that changes a queue locks this row first.
 CREATE TABLE bridge_owner (
@@ -10,9 +10,7 @@ CREATE TABLE bridge_owner (
     replica   text    NOT NULL,          -- `bridge.instance_id`
     exclusive boolean NOT NULL,          -- whether these are the queues of the exclusive sessions
     token     bigint  NOT NULL,          -- the term that has opened the queues last
-    batch     bigint  NOT NULL DEFAULT 0, -- the number of the latest transaction
-    note      json,                      -- whose messages wait here, and which bindings deliver
-    exchanges bytea                      -- the unfinished QoS 2 exchanges
+    batch     bigint  NOT NULL DEFAULT 0 -- the number of the latest transaction
 );
 
 -- What running replicas show to one another. It is written every few seconds, and not worth a log.

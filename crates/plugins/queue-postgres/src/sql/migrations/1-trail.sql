@@ -1,5 +1,4 @@
--- The tables of the trail. They were added without a new version in bridge_schema, so that replicas
--- of an older program keep working during a rolling update, and after going back to it.
+-- The tables of the trail.
 -- The archive of a bridge has the same tables, under the name `<bridge>/archive`.
 
 -- What a search cannot find in the database. The row with an empty name is for all bridges.
