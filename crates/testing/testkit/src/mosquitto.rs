@@ -436,9 +436,14 @@ impl Mosquitto {
         self.end(Signal::KILL).await;
     }
 
+    /// The file in which a broker with persistence saves its sessions and values.
+    pub fn saved_data(&self) -> PathBuf {
+        self.folder.path().join("mosquitto.db")
+    }
+
     /// Deletes what the broker has saved, so that its next start has no sessions and no values.
     pub fn delete_saved_data(&self) {
-        let file = self.folder.path().join("mosquitto.db");
+        let file = self.saved_data();
         if file.exists() {
             fs::remove_file(file).expect("the saved data can be deleted");
         }

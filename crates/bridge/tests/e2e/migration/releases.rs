@@ -1,14 +1,22 @@
 //! Data folders and databases of earlier releases: this version delivers their messages, and reads their
 //! archive, their trail and the state of their steps.
 
+#[cfg(all(feature = "full", feature = "kafka"))]
+mod book;
+mod brokers;
+#[cfg(feature = "postgres")]
+mod group;
+mod killed;
 #[cfg(feature = "postgres")]
 mod previous;
+#[cfg(feature = "postgres")]
+mod tables;
 mod windows;
 
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
-use bridge_testkit::{Mosquitto, RawPublish, TestConfig};
+use bridge_testkit::{Mosquitto, Postgres, RawPublish, TestConfig};
 
 use crate::fixture::{Bridge, TIMEOUT, json_of, publish, stdout_of, subscriber};
 
@@ -23,7 +31,13 @@ fn with_alarms(source: &Mosquitto, destination: &Mosquitto) -> TestConfig {
         .route("steps: [alarm: { raise: '. > 5' }, transform: .state]")
 }
 
-/// Copies a data folder, without the large file that each start creates again.
+/// The section `store` for this database, with more `fields`.
+pub(super) fn store(database: &Postgres, fields: &str) -> String {
+    let (url, password) = (database.url(), Postgres::PASSWORD);
+    format!("store: {{ postgres: {{ url: '{url}', password: '{password}', {fields} }} }}")
+}
+
+/// Copies a data folder, without its socket and without the files that only keep space free.
 fn copy(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
     for entry in from.read_dir().unwrap() {
@@ -34,7 +48,7 @@ fn copy(from: &Path, to: &Path) {
         } else if entry.ends_with("lock") {
             // Its text has the name of the host.
             fs::write(&target, "").unwrap();
-        } else if !entry.ends_with("reserve") {
+        } else if entry.is_file() && !["reserve", ".spare"].iter().any(|it| entry.ends_with(it)) {
             fs::copy(&entry, &target).unwrap();
         }
     }
@@ -48,6 +62,23 @@ fn releases() -> Vec<PathBuf> {
         .collect();
     assert!(!releases.is_empty());
     releases
+}
+
+/// The folders of the release `first` and of the later ones.
+fn releases_from(first: &str) -> impl Iterator<Item = PathBuf> {
+    fn numbers(version: &str) -> Vec<u32> {
+        version.split('.').map(|it| it.parse().unwrap()).collect()
+    }
+    let first = numbers(first);
+    let releases = releases().into_iter();
+    releases.filter(move |it| numbers(it.file_name().unwrap().to_str().unwrap()) >= first)
+}
+
+/// Checks that the bridge has not reported any of its data as unreadable.
+fn assert_no_damage(bridge: &Bridge) {
+    for words in ["document_unreadable", "damaged", "retained_records_lost"] {
+        assert_eq!(bridge.logged(words), 0, "{}", bridge.output());
+    }
 }
 
 #[tokio::test]
@@ -86,19 +117,39 @@ async fn the_data_of_earlier_releases_is_read_and_delivered() {
         publish(source.port(), [RawPublish::new("first", "0")]).await;
         let arrived = arrivals.collect(1, TIMEOUT).await.unwrap();
         assert_eq!(&*arrived[0].payload, b"cleared");
+        assert_no_damage(&bridge);
     }
 }
 
-/// `cargo xtask release` runs it: writes the data of the release `RELEASE`. `BRIDGE_PROGRAM` may name
-/// the program of that release.
-#[cfg(feature = "postgres")]
+/// `cargo xtask release` runs it: writes each part that the data of the release `RELEASE` lacks.
+/// `BRIDGE_PROGRAM` may name the program of that release.
+#[cfg(all(feature = "full", feature = "kafka"))]
 #[tokio::test]
 #[ignore = "a tool: it writes the data for the other tests of this module"]
 async fn keep_the_data_of_this_release() {
     let release = Path::new(FOLDER).join(env::var("RELEASE").expect("RELEASE names the version"));
-    assert!(!release.exists(), "remove {} first", release.display());
-    keep_alarms(&release.join("alarms")).await;
-    windows::keep(&release).await;
+    let missing = |part| Some(release.join(part)).filter(|folder| !folder.exists());
+    if let Some(folder) = missing("alarms") {
+        keep_alarms(&folder).await;
+    }
+    if missing("windows").is_some() {
+        windows::keep(&release).await;
+    }
+    for setup in [
+        killed::Setup::Single,
+        killed::Setup::FileLease,
+        killed::Setup::Database,
+    ] {
+        if let Some(folder) = missing(setup.name()) {
+            killed::keep(setup, &folder).await;
+        }
+    }
+    if let Some(folder) = missing("group") {
+        group::keep(&folder).await;
+    }
+    if let Some(file) = missing("book.txt") {
+        book::keep(&file).await;
+    }
 }
 
 /// Writes a data folder in which two messages wait, one is deferred and one is a dead letter.

@@ -7,7 +7,7 @@ use std::path::Path;
 use bridge_testkit::{BindingLedger, Mosquitto, Postgres, RawPublish, wait_for};
 use serde_json::{Value, json};
 
-use super::{copy, releases};
+use super::{assert_no_damage, copy, releases, store};
 use crate::fixture::{Bridge, BridgeBuilder, TIMEOUT, assert_no_more, publish, subscriber};
 
 pub(super) const METERS: [u32; 2] = [1, 2];
@@ -38,10 +38,7 @@ pub(super) fn readings(minutes: Range<u32>) -> impl Iterator<Item = RawPublish> 
 pub(super) fn install(urls: [String; 2], database: Option<&Postgres>) -> BridgeBuilder {
     let [source, destination] = urls;
     let mode = database.map_or("persistent", |_| "exclusive");
-    let store = database.map_or_else(String::new, |database| {
-        let (url, password) = (database.url(), Postgres::PASSWORD);
-        format!("store: {{ postgres: {{ url: '{url}', password: '{password}' }} }}")
-    });
+    let store = database.map_or_else(String::new, |database| store(database, ""));
     BridgeBuilder::new(&|monitor| {
         format!(
             "bridge: {{ id: test, instance_id: edge }}
@@ -130,6 +127,7 @@ async fn upgrade(release: &Path, database: Option<&Postgres>) {
     assert_results(&arrived);
     bridge.stop().await;
     assert_no_more(destination.port(), &mut arrivals).await;
+    assert_no_damage(&bridge);
 }
 
 /// Checks that each reading from before and after the upgrade has arrived, and counts once in its sum.

@@ -1,0 +1,59 @@
+//! What worked as the book of 0.3.0 or of a later release shows it, and was changed on purpose.
+
+/// One intended break.
+pub(super) struct Break {
+    /// Words of the error or the warning that an example of a book now gets. `None` if no example shows the change.
+    pub(super) error: Option<&'static str>,
+    /// What users get for it.
+    pub(super) gain: &'static str,
+    /// Words of `CHANGELOG.md` that say what to do at the upgrade.
+    pub(super) step: &'static str,
+}
+
+pub(super) const BREAKS: &[Break] = &[
+    Break {
+        error: Some("this token is from a published example"),
+        gain: "nobody can operate a bridge with a token that the book has printed",
+        step: "name it in `admin.token_file`",
+    },
+    Break {
+        error: None,
+        gain: "the sample with Compose has no secret that others know",
+        step: "write `.env`",
+    },
+    Break {
+        error: None,
+        gain: "a source with a suffix loses no messages unless the file accepts that",
+        step: "accept the loss with `session_mode: ephemeral`",
+    },
+    Break {
+        error: None,
+        gain: "the token of an HTTP sender does not reach subscribers, and a publisher cannot set a trusted header",
+        step: "add `forward_headers`",
+    },
+    Break {
+        error: None,
+        gain: "no payload and no password reaches the log, the monitor or the events",
+        step: "read such texts with `status`",
+    },
+    Break {
+        error: None,
+        gain: "other users cannot read the payloads in a `file://` destination",
+        step: "give the folder a group of that user",
+    },
+    Break {
+        error: None,
+        gain: "a source keeps its messages through an outage of more than a week",
+        step: "write `session_expiry: 7d`",
+    },
+    Break {
+        error: None,
+        gain: "the messages at the first broker of a source do not wait for a restart",
+        step: "write `fail_back: 30d`",
+    },
+    Break {
+        error: None,
+        gain: "a power cut during an outage costs fewer messages",
+        step: "`max_sync_delay: 1s`",
+    },
+];
