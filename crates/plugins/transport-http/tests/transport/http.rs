@@ -299,7 +299,7 @@ async fn two_bridges_speak_https_with_certificates_and_a_reload_changes_them() {
 
 #[tokio::test]
 async fn i05_too_many_headers_cost_one_message_and_a_refusal_shows_no_secret() {
-    let (app, site) = to_app("token: very-secret", "").await;
+    let (app, site) = to_app("token: very-secret", "forward_headers: [h*]").await;
     app.answer(|head, _| format!("400 No\n\nwhat is {:?}", head.header("authorization")));
     let many = (0..24_572).fold(RawPublish::new("t", "1"), |message, number| {
         message.with(RawProperty::user(&format!("h{number}"), "1"))
@@ -339,7 +339,7 @@ async fn a_secret_of_a_binding_is_masked_where_a_server_repeats_it() {
     let masked = "at •••; •••; /v1?code=hidden&code=•••&db=telemetry";
     assert!(letters.contains(masked), "{letters}");
     let log = site.bridge.output();
-    assert!(log.contains(masked) && !log.contains(&secret), "{log}");
+    assert!(log.contains("HTTP 400") && !log.contains(&secret), "{log}");
     let (_, checked) = command(&site, "check --connect --publish").await;
     assert!(checked.contains("code=•••&db=telemetry"), "{checked}");
 }

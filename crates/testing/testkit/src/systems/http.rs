@@ -188,7 +188,7 @@ impl SystemWithAnswers for Nginx {
 }
 
 impl SystemUnderTest for Nginx {
-    const BINDING: &str = "path: '{topic}'";
+    const BINDING: &str = "path: '{topic}', forward_headers: [unit, key]";
     const UNACKNOWLEDGED: u64 = 1;
     const REFUSAL: (&str, &str) = ("too_large", "413 Request Entity Too Large");
 

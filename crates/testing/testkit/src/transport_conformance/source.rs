@@ -13,7 +13,7 @@ use crate::{CutMode, RawClient, RawProperty, wait_for};
 /// The number of messages around each fault.
 const ROUND: u64 = 100;
 /// The queue has room for one message, so only the source can save the others.
-const ROUTE: &str = "from: { session: other, topics: [numbers] }, bindings: { out: { session: mqtt, queue: { max_entries: 1 } } }";
+const ROUTE: &str = "from: { session: other, topics: [numbers] }, bindings: { out: { session: mqtt, forward_headers: ['*'], queue: { max_entries: 1 } } }";
 
 struct SourceRun<S> {
     site: ConformanceSetup,

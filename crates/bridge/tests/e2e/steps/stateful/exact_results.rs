@@ -396,7 +396,7 @@ async fn status_lists_the_raised_alarms_and_the_devices_with_a_wrong_clock() {
     ] {
         assert_eq!(change(&mut receiver).await, expected);
     }
-    let status = env.until_status("have a wrong clock: t/reset").await;
+    let status = env.until_status("have a wrong clock: “t/reset”").await;
     let mut rows = status
         .lines()
         .skip_while(|it| !it.to_lowercase().contains("raised alarm"));

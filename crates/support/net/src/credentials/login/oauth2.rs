@@ -113,7 +113,8 @@ enum TokenError {
     Http(HttpError),
     #[error("no answer within {REQUEST_TIMEOUT:?}")]
     Timeout,
-    #[error("HTTP {0}: “{1:.100}”")]
+    /// The text is only an error code of OAuth 2, so it is no quotation.
+    #[error("HTTP {0}: {1:.100}")]
     Refused(StatusCode, String),
     #[error("HTTP {0}, and {1}; check `token_url`")]
     Unusable(StatusCode, &'static str),
