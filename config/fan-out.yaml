@@ -15,7 +15,7 @@ routes:
   telemetry:
     from: { session: plant, topics: ["sensors/#", "alarms/#"] }
     bindings:
-      # Gets every message. When a million messages or 1 GiB wait here, the bridge takes nothing more from the source.
+      # Gets every message. When its part of the disk or of the memory is used up, the bridge takes nothing more from the source.
       cloud:
         session: cloud
         topic: "plants/7/{topic}"

@@ -314,7 +314,8 @@ sessions:
     # reports a condition.
     # drop_counter: $SYS/broker/publish/messages/dropped
 
-    # The largest packet that the bridge accepts from the broker.
+    # The largest packet that the bridge accepts from the broker. The default is 1/32 of the memory budget, and at least
+    # 4 MiB.
     max_packet_size: 4 MiB
 
     # What happens to a larger message:
@@ -551,8 +552,11 @@ routes:
         # If a message does not have a level or a value that is used here, it becomes a dead letter.
         topic: "{topic}"
 
-        # The QoS to publish with: keep (that of the received message, but at least 1 if it is retained), 0, 1 or 2.
-        qos: keep
+        # The QoS to publish with: 0, 1, 2, or
+        #   keep    that of the received message, but at least 1 if it is retained
+        #   auto    like keep, but QoS 0 becomes 1 as long as the send window keeps up. So a refusal is seen, and a lost
+        #           connection loses nothing
+        qos: auto
 
         # The retain flag: keep (that of the received message), always or never.
         retain: keep
@@ -566,6 +570,8 @@ routes:
         #   backpressure    the bridge takes nothing more from the source until there is room
         #   drop_oldest     the oldest waiting message is dropped and counted
         #   drop_newest     the new message is dropped and counted
+        # Without `max_entries` and `max_bytes`, only the budgets in `limits` apply. With `store.postgres`, the default of
+        # `max_bytes` is 1 GiB.
         queue:
           max_entries: 1000000
           max_bytes: 1 GiB
@@ -588,7 +594,7 @@ routes:
         # A message from the queue that the broker refuses as not authorized is deferred: the bridge retries it for a
         # while, because the access rules may change. Newer messages of the same topic in the queue wait behind it, but a
         # message that has just arrived is sent at once. When there is no room for more, a message becomes a dead letter
-        # at once. The default limits are those of the queue.
+        # at once. Without `max_entries` and `max_bytes`, only the budgets apply.
         deferred:
           # For how long, and how often, the bridge retries.
           window: 15m
@@ -596,14 +602,15 @@ routes:
           max_entries: 1000000
           max_bytes: 1 GiB
 
-        # How many dead letters are kept, and what happens when there is no room for more. The default limits are those
-        # of the queue.
-        #   discard_newest    new ones are counted, and not kept. The first ones show the cause
-        #   hold              new ones are held in memory, and not acknowledged, until there is room
+        # How many dead letters are kept, and what happens when there is no room for more. Without `max_entries` and
+        # `max_bytes`, they may use half of the room of the binding.
+        #   discard_commonest   the commonest reason gives up its newest, which is counted
+        #   discard_newest      new ones are counted, and not kept
+        #   hold                new ones are held in memory, and not acknowledged, until there is room
         dead_letters:
           max_entries: 1000000
           max_bytes: 1 GiB
-          on_full: discard_newest
+          on_full: discard_commonest
 
         # What happens to a message that has expired while it waited: drop or dead_letter.
         on_expired: drop
@@ -627,7 +634,7 @@ routes:
 
         # How often a message may pass bindings with this setting. This ends a loop across several bridges, if at least one
         # of them has the setting. The count is in the user property `bridge-hops`, so every connection on the way needs
-        # MQTT 5. Without this field there is no limit.
+        # MQTT 5. Without this field, a message becomes a dead letter when it returns to a binding that has sent it.
         max_hops: 8
 
         # How often the destination may fail on a message without a verdict, as an HTTP server does with 500. After this

@@ -130,7 +130,9 @@ groups:
           runbook: alerts.md#bridgedeadletters
 
       - alert: BridgeDeadLettersFull
-        expr: bridge_dead_letters_held > 0
+        expr: >-
+          bridge_dead_letters_held > 0
+          or sum without (policy) (increase(bridge_dead_letter_overflow_total{policy!="hold"}[10m])) > 0
         for: 5m
         labels: { severity: page }
         annotations:

@@ -13,7 +13,7 @@ use crate::{Message, PayloadFormat, QoS, Timestamp, Topic, UserProperties};
 
 /// The [parameter](crate::Envelope::parameters) of a binding that has the topic of its bundles.
 pub const TOPIC_PARAMETER: &str = "batch.topic";
-/// The largest size of the contents in bytes. A message of the default `max_packet_size` fits in.
+/// The largest size of the contents in bytes. A message of 4 MiB fits in, which each bridge takes.
 pub const MAX_CONTENTS: usize = 5 << 20;
 /// The highest number of messages in a bundle.
 pub const MAX_MESSAGES: usize = 30_000;

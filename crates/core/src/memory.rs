@@ -4,6 +4,8 @@
 const MIB: u64 = 1 << 20;
 /// The bytes of one message at one binding in the index of a store.
 const INDEX_ENTRY_BYTES: u64 = 32;
+/// A packet of MQTT and a record of a store are a little larger.
+const MAX_MESSAGE_BYTES: u64 = 255 * MIB;
 /// The most records of retained topics with any budget. This limits their file and the time to read it.
 const MAX_RETAINED_RECORDS: u64 = 1_000_000;
 
@@ -60,6 +62,12 @@ impl MemoryBudget {
     /// For the messages that all bindings have in flight, or have read ahead.
     pub fn bindings(self) -> u64 {
         self.share(20).min(36 * MIB).min(self.cache_limit)
+    }
+
+    /// The largest message that a source takes by default. It can have four of them in memory, for which a
+    /// large budget has room because its buffers do not grow.
+    pub fn largest_message(self) -> u64 {
+        self.share(4).clamp(4 * MIB, MAX_MESSAGE_BYTES)
     }
 
     /// For the records that the trail has not written yet.

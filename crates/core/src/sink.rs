@@ -327,6 +327,10 @@ pub struct Envelope {
     /// Whether rules at the server decide who gets a message, as at an exchange of AMQP. Then its topic
     /// does not show whether a route reads it again.
     pub is_routed_by_server: bool,
+    /// Whether a message of QoS 0 is published with QoS 1, as long as the binding keeps up.
+    pub raises_qos_0: bool,
+    /// Whether the binding marks each message in a user property, and refuses one that comes back.
+    pub marks_loops: bool,
     /// The secrets in the headers and parameters. They are masked in the text of an answer.
     pub secrets: Vec<String>,
 }
@@ -372,6 +376,8 @@ pub enum Answer {
     Accepted,
     /// The destination has stored nothing, because it already has this message or a newer one.
     Skipped,
+    /// The destination keeps nothing, and nobody has received the message there.
+    NoSubscriber,
     /// A destination without MQTT reason codes has refused the message, with this explanation.
     Refused(Refusal, String),
     /// The address of the message takes nothing at present, or refuses the login. Other addresses of
@@ -424,6 +430,7 @@ impl Answer {
             self,
             Self::Accepted
                 | Self::Skipped
+                | Self::NoSubscriber
                 | Self::Refused(Refusal::Rejected | Refusal::TooLarge, _)
         )
     }
@@ -436,9 +443,11 @@ impl Answer {
             | Self::Overloaded { detail, .. } => Some(detail),
             Self::Failed { detail, .. } => detail.as_mut(),
             Self::Answered { reason_string, .. } => reason_string.as_mut(),
-            Self::Accepted | Self::Skipped | Self::AwaitsConfirmation(_) | Self::Unanswered(_) => {
-                None
-            }
+            Self::Accepted
+            | Self::Skipped
+            | Self::NoSubscriber
+            | Self::AwaitsConfirmation(_)
+            | Self::Unanswered(_) => None,
         }
     }
 }

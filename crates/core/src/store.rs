@@ -216,6 +216,14 @@ pub trait Store: DeliveryStore {
         Vec::new()
     }
 
+    /// Like [`Store::dead_letter_reasons`], but a store that has to ask a database does so.
+    fn count_dead_letters_by_reason(
+        &self,
+        binding: &BindingKey,
+    ) -> StoreFuture<Vec<(Reason, u64)>> {
+        Box::pin(std::future::ready(Ok(self.dead_letter_reasons(binding))))
+    }
+
     /// Whether [`Store::read_dead_letters`] may find something. Replicas that share a store find the
     /// dead letters of all, but count only their own in [`DeliveryStore::usage`].
     fn has_dead_letters(&self, binding: &BindingKey) -> bool {
@@ -594,6 +602,15 @@ impl Quantity {
         Self {
             entries: self.entries.saturating_sub(other.entries),
             bytes: self.bytes.saturating_sub(other.bytes),
+        }
+    }
+
+    /// The entries and bytes of both; neither goes above [`Self::MAX`].
+    #[must_use]
+    pub const fn saturating_add(self, other: Self) -> Self {
+        Self {
+            entries: self.entries.saturating_add(other.entries),
+            bytes: self.bytes.saturating_add(other.bytes),
         }
     }
 

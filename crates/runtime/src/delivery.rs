@@ -4,6 +4,7 @@
 //! store. The lane keeps its messages in [`order`], and asks its [`policy`] for each decision.
 
 pub(crate) mod binding;
+mod eviction;
 pub(crate) mod lane;
 pub(crate) mod order;
 pub(crate) mod poison;

@@ -34,6 +34,7 @@ use crate::delivery::binding;
 use crate::delivery::binding::RunningBinding;
 use crate::delivery::lane::Lane;
 use crate::memory::{ENTRY_OVERHEAD, RuntimeMemory};
+use crate::route::loop_mark::remove_marks;
 use crate::settlement::window::{SyncDelay, SyncGroupTracker, WindowTracker};
 use crate::settlement::{self, SettlementToken, Urgency};
 use crate::telemetry::ages::ClockReading;
@@ -589,6 +590,8 @@ impl Intake {
         }
         if let Some(replay) = &delivery.replay {
             stored.message.qos = replay.qos;
+            // A retained message that returns to a broker without its data has not gone round in a loop.
+            remove_marks(&mut stored.message.properties.user_properties);
             if routes.keep_receivers(replay, &mut bindings) {
                 self.metrics.replays_skipped.inc();
             }

@@ -32,6 +32,7 @@ pub use intake::subscriptions_of;
 pub use memory::IndexLimits;
 pub use reconcile::retirement::Retirements;
 pub use route::covered_outage::{ArrivalRate, covered_outage};
+pub use route::loop_mark::LOOP_PROPERTY;
 pub use route::response_topic::ResponseTopic;
 pub use route::settings::{BindingSection, RouteDirection, RouteSection, SourceSection};
 pub use route::spec::{

@@ -312,7 +312,11 @@ impl IndexLimits {
         let queue =
             (self.shared.saturating_sub(total)).max(self.guaranteed.saturating_sub(waiting));
         let own = (self.guaranteed_dead_letters).saturating_sub(usage.dead_letters.entries);
-        let dead_letters = own.max(self.shared_dead_letters.saturating_sub(total));
+        // Dead letters get half of what the other bindings leave, so they never hold up a source (I06).
+        let kept = usage.dead_letters.entries;
+        let of_others = total.saturating_sub(usage.waiting() + kept);
+        let half = (self.shared.saturating_sub(of_others) / 2).saturating_sub(kept);
+        let dead_letters = own.max(half.min(self.shared_dead_letters.saturating_sub(total)));
         // A stored message needs no new index entry to become a dead letter, so waiting messages
         // add to the room. Those within the guarantee do not: new messages would replace them in
         // the queue, and the index would grow.

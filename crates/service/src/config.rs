@@ -394,10 +394,11 @@ pub(crate) fn read(
         instance: &instance,
         data_dir: &data_dir,
         has_shared_store: shared_queue.is_some(),
+        memory,
     });
     routes.apply_changes(bridge_id.as_ref(), &table, &sessions);
     routes.check_durable_steps(&sessions, shared_queue.is_some());
-    let routes = routes::connect(routes, &sessions);
+    let routes = routes::connect(routes, &sessions, shared_queue.is_some());
 
     let identities = sessions
         .iter()

@@ -167,12 +167,14 @@ pub enum DropPolicy {
     Replaced,
     /// The message was sent with QoS 0, and the connection ended before the broker had confirmed it.
     Unconfirmed,
+    /// The destination keeps nothing, and had no subscriber for the message.
+    NoSubscriber,
     /// This step has dropped the message.
     Step(StepId),
 }
 
 impl DropPolicy {
-    const ALL: [Self; 10] = [
+    const ALL: [Self; 11] = [
         Self::Oldest,
         Self::Newest,
         Self::Expired,
@@ -183,6 +185,7 @@ impl DropPolicy {
         Self::Skipped,
         Self::Replaced,
         Self::Unconfirmed,
+        Self::NoSubscriber,
     ];
 
     /// The name in metrics. The API and the trail use `Display`, which also says which step it was.
@@ -198,6 +201,7 @@ impl DropPolicy {
             Self::Skipped => "skipped",
             Self::Replaced => "replaced",
             Self::Unconfirmed => "unconfirmed",
+            Self::NoSubscriber => "no_subscriber",
             Self::Step(_) => "step",
         }
     }
@@ -211,6 +215,7 @@ impl DropPolicy {
             Self::Skipped => {
                 "the destination has skipped it, because it has this message or a newer one"
             }
+            Self::NoSubscriber => "the destination keeps nothing, and had no subscriber",
             Self::Expired => "the message had expired",
             Self::TooLarge => "the message was too large for the journal",
             Self::DeadLettersFull => "there was no room for more dead letters",

@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use bridge_config::{Cursor, Schema};
 use bridge_core::{
-    Envelope, InvalidTemplate, Name, QoS, RenderError, Template, TemplateContext, TemplateProblem,
-    Topic, TopicFilter, TopicShape,
+    Envelope, InvalidTemplate, MemoryBudget, Name, QoS, RenderError, Template, TemplateContext,
+    TemplateProblem, Topic, TopicFilter, TopicShape,
 };
 
 use crate::{Identity, Roles, Session};
@@ -113,6 +113,8 @@ pub struct BridgeContext<'a> {
     pub data_dir: &'a Path,
     /// Whether replicas share the store.
     pub has_shared_store: bool,
+    /// The memory that the bridge may use.
+    pub memory: MemoryBudget,
 }
 
 /// What a binding takes from its route.

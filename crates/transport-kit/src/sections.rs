@@ -6,7 +6,9 @@ use std::time::Duration;
 use bridge_config::types::{at_least_one, duration, one_or_list, size};
 use bridge_config::{Cursor, Schema};
 use bridge_core::mqtt_header::HeaderPolicy;
-use bridge_core::{Backoff, BatchLimits, Envelope, Name, OrderBy, PluginSettings, Template, Topic};
+use bridge_core::{
+    Backoff, BatchLimits, Envelope, MemoryBudget, Name, OrderBy, PluginSettings, Template, Topic,
+};
 use bridge_net::TcpDialer;
 use bridge_net::settings::{
     PlaintextCredentials, ProxySettings, TlsSettings, reject_url, server_key, split_url,
@@ -90,9 +92,18 @@ pub struct ConsumerGroup {
 /// The field of a session whose server could send a message of any size (I34).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 pub struct MessageSizeLimit {
-    /// As a source: the largest message that the bridge reads; a larger one ends the connection.
-    #[schemars(transform = size("1 KiB", "255 MiB"), extend("default" = "16 MiB"))]
-    pub max_message_size: usize,
+    /// As a source: the largest message that the bridge reads; a larger one ends the connection; the default
+    /// is 1/32 of the memory budget, and at least `16 MiB`.
+    #[schemars(transform = size("1 KiB", "255 MiB"))]
+    max_message_size: Option<usize>,
+}
+
+impl MessageSizeLimit {
+    /// The limit in bytes, for a bridge with this budget.
+    pub fn bytes(self, memory: MemoryBudget) -> usize {
+        let default = usize::try_from(memory.largest_message()).unwrap_or(usize::MAX);
+        self.max_message_size.unwrap_or(default.max(16 << 20))
+    }
 }
 
 /// Where a new consumer group begins to read.
@@ -345,6 +356,7 @@ fn read_session<T: Transport>(
         id: session.id.clone(),
         bridge: bridge.id.unwrap_or(&session.name).clone(),
         instance: bridge.instance.to_owned(),
+        memory: bridge.memory,
         tls: tls.or_else(|| url.scheme.encrypted.then(Tls::default)),
         url,
         more_urls: urls.collect(),

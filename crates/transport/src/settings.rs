@@ -100,9 +100,10 @@ struct MqttSessionSection {
     /// The topic on which a source retains the number of messages that it has dropped, for Mosquitto
     /// `$SYS/broker/publish/messages/dropped`; a rise is the condition `source_loss`.
     drop_counter: Option<String>,
-    /// The largest packet that the bridge accepts from the broker.
-    #[schemars(transform = size("1 KiB", "255 MiB"), extend("default" = "4 MiB"))]
-    max_packet_size: u32,
+    /// The largest packet that the bridge accepts from the broker; the default is 1/32 of the memory budget,
+    /// and at least `4 MiB`.
+    #[schemars(transform = size("1 KiB", "255 MiB"))]
+    max_packet_size: Option<u32>,
     /// What happens to a message from the broker that is larger than `max_packet_size`; only for
     /// MQTT 5.
     #[schemars(extend("default" = "report"))]
@@ -302,6 +303,7 @@ fn read_session(
     }
     fields.login.check_alone(section);
     let identity = identity?;
+    let largest = u32::try_from(bridge.memory.largest_message()).unwrap_or(u32::MAX);
     let values_file = format!("{}.values", session.id);
     let mut config = SessionConfig {
         name: session.name.clone(),
@@ -326,7 +328,7 @@ fn read_session(
         source_window: fields.source_window,
         max_sync_delay: fields.max_sync_delay,
         drop_counter,
-        max_packet_size: fields.max_packet_size,
+        max_packet_size: fields.max_packet_size.unwrap_or(largest),
         oversized: fields.on_too_large,
         bridge_bit: fields
             .bridge_bit

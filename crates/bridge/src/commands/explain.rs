@@ -16,8 +16,7 @@ use bridge_core::{
     Topic, TopicFilter,
 };
 use bridge_runtime::{
-    BindingSpec, CatchUpOrder, DeliveryMode, KeepPolicy, OnDeadLettersFull, OnExpired, OnFull,
-    RetainPolicy, RouteSpec,
+    BindingSpec, CatchUpOrder, DeliveryMode, KeepPolicy, OnExpired, OnFull, RetainPolicy, RouteSpec,
 };
 use bridge_service::Promise;
 use bridge_service::{Config, session_use};
@@ -285,9 +284,8 @@ impl<'a> Explanation<'a> {
                 }
                 let _ = writeln!(
                     out,
-                    "      queue of up to {} messages or {}, then {}; {} {}",
-                    binding.queue.max_entries,
-                    show_size(binding.queue.max_bytes),
+                    "      queue up to {}, then {}; {} {}",
+                    limit(binding.queue.max_entries, binding.queue.max_bytes),
                     on_full(binding).replace('_', " "),
                     match binding.queue.max_age {
                         Some(most) => format!(
@@ -303,11 +301,10 @@ impl<'a> Explanation<'a> {
                 );
                 let _ = writeln!(
                     out,
-                    "      not authorized while queued: tried again every {} for {}, up to {} messages or {}",
+                    "      not authorized while queued: tried again every {} for {}, up to {}",
                     show_duration(binding.deferral.retry_interval),
                     show_duration(binding.deferral.window),
-                    binding.deferral.max_entries,
-                    show_size(binding.deferral.max_bytes),
+                    limit(binding.deferral.max_entries, binding.deferral.max_bytes),
                 );
                 if binding.queue.keep == KeepPolicy::Newest {
                     let _ = writeln!(
@@ -329,10 +326,12 @@ impl<'a> Explanation<'a> {
                 }
                 let _ = writeln!(
                     out,
-                    "      up to {} dead letters or {}, then {}",
-                    binding.dead_letters.max_entries,
-                    show_size(binding.dead_letters.max_bytes),
-                    on_dead_letters_full(binding).replace('_', " "),
+                    "      dead letters up to {}, then {}",
+                    limit(
+                        binding.dead_letters.max_entries,
+                        binding.dead_letters.max_bytes
+                    ),
+                    binding.dead_letters.on_full.as_str().replace('_', " "),
                 );
             }
         }
@@ -366,7 +365,7 @@ impl<'a> Explanation<'a> {
                         "topic": topic.as_ref().ok().map(Topic::as_str),
                         "problem": topic.as_ref().err(),
                         "further": further.iter().map(|it| json!({ "topic": it.as_ref().ok().map(Topic::as_str), "problem": it.as_ref().err() })).collect::<Value>(),
-                        "qos": binding.qos.map_or(json!("keep"), |qos| json!(qos as u8)),
+                        "qos": qos_setting(binding),
                         "arrives": Promise::of(self.config, route, binding).to_string(),
                         "retain": match binding.retain {
                             RetainPolicy::Keep => "keep",
@@ -375,21 +374,21 @@ impl<'a> Explanation<'a> {
                         },
                         "max_in_flight": binding.max_in_flight,
                         "queue": {
-                            "max_entries": binding.queue.max_entries,
-                            "max_bytes": binding.queue.max_bytes,
+                            "max_entries": declared(binding.queue.max_entries),
+                            "max_bytes": declared(binding.queue.max_bytes),
                             "on_full": on_full(binding),
                             "max_age": binding.queue.max_age.map(show_duration),
                         },
                         "deferred": {
                             "window": show_duration(binding.deferral.window),
                             "retry_interval": show_duration(binding.deferral.retry_interval),
-                            "max_entries": binding.deferral.max_entries,
-                            "max_bytes": binding.deferral.max_bytes,
+                            "max_entries": declared(binding.deferral.max_entries),
+                            "max_bytes": declared(binding.deferral.max_bytes),
                         },
                         "dead_letters": {
-                            "max_entries": binding.dead_letters.max_entries,
-                            "max_bytes": binding.dead_letters.max_bytes,
-                            "on_full": on_dead_letters_full(binding),
+                            "max_entries": declared(binding.dead_letters.max_entries),
+                            "max_bytes": declared(binding.dead_letters.max_bytes),
+                            "on_full": binding.dead_letters.on_full.as_str(),
                         },
                         "catch_up": {
                             "rate": binding.catch_up.rate.map(|rate| format!("{rate}/s")),
@@ -552,8 +551,17 @@ const fn acknowledged(mode: DeliveryMode) -> &'static str {
     }
 }
 
+fn qos_setting(binding: &BindingSpec) -> serde_json::Value {
+    match binding.qos {
+        None if binding.envelope.raises_qos_0 => json!("auto"),
+        None => json!("keep"),
+        Some(qos) => json!(qos as u8),
+    }
+}
+
 fn qos(binding: &BindingSpec) -> String {
     match binding.qos {
+        None if binding.envelope.raises_qos_0 => "at least QoS 1".to_owned(),
         None => "QoS unchanged".to_owned(),
         Some(qos) => format!("QoS {qos}"),
     }
@@ -567,10 +575,17 @@ fn retain(binding: &BindingSpec) -> &'static str {
     }
 }
 
-fn on_dead_letters_full(binding: &BindingSpec) -> &'static str {
-    match binding.dead_letters.on_full {
-        OnDeadLettersFull::DiscardNewest => "discard_newest",
-        OnDeadLettersFull::Hold => "hold",
+/// A limit of the binding; `None` if only the budgets apply.
+fn declared(limit: u64) -> Option<u64> {
+    (limit < u64::MAX).then_some(limit)
+}
+
+fn limit(entries: u64, bytes: u64) -> String {
+    match (declared(entries), declared(bytes).map(show_size)) {
+        (Some(entries), Some(size)) => format!("{entries} messages or {size}"),
+        (Some(entries), None) => format!("{entries} messages"),
+        (None, Some(size)) => size,
+        (None, None) => "the budgets".to_owned(),
     }
 }
 

@@ -24,6 +24,7 @@ mod connections;
 #[cfg(feature = "postgres")]
 mod containers;
 mod dead_letters;
+mod defaults;
 mod delivery;
 mod fixture;
 mod migration;

@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use bridge_core::{
     BindingKey, BoxFuture, DeadLetterSelector, MessageId, MoveResult, PeerReplica, Placement,
-    Quantity, ReadFrom, ReadLimit, RetainedEntry, RetainedKey, Seq, StoreError, StoredEntry,
-    StoredMessage, Timestamp, UnsavedRecords,
+    Quantity, ReadFrom, ReadLimit, Reason, RetainedEntry, RetainedKey, Seq, StoreError,
+    StoredEntry, StoredMessage, Timestamp, UnsavedRecords,
 };
 
 use crate::note::OwnerNote;
@@ -421,6 +421,13 @@ pub trait QueueDatabase: Send + Sync + fmt::Debug + fmt::Display {
         binding: &'a BindingKey,
         which: DeadLetterSelector,
     ) -> BoxFuture<'a, Result<u64, StoreError>>;
+
+    /// How many dead letters of a binding have each reason.
+    fn reasons<'a>(
+        &'a self,
+        owner: &'a QueueOwner,
+        binding: &'a BindingKey,
+    ) -> BoxFuture<'a, Result<Vec<(Reason, u64)>, StoreError>>;
 
     /// The dead letters of each binding.
     fn totals<'a>(

@@ -20,7 +20,7 @@ use std::time::{Duration, SystemTime};
 
 use bridge_core::{
     BindingKey, BoxFuture, DeadLetterSelector, MessageId, MoveResult, PeerReplica, Quantity,
-    ReadFrom, ReadLimit, RetainedKey, Seq, StoreError, StoredEntry,
+    ReadFrom, ReadLimit, Reason, RetainedKey, Seq, StoreError, StoredEntry,
 };
 use bridge_postgres::{
     ConnectError, Connection, Connector, PostgresSettings, Prepare, QueryPool, SqlParameter, cause,
@@ -983,6 +983,32 @@ impl QueueDatabase for PostgresDatabase {
                 .await?;
             Ok(count.map_or_default(unsigned))
         })
+    }
+
+    fn reasons<'a>(
+        &'a self,
+        owner: &'a QueueOwner,
+        binding: &'a BindingKey,
+    ) -> BoxFuture<'a, Result<Vec<(Reason, u64)>, StoreError>> {
+        Box::pin(self.query(async move |connection: Arc<Connection>| {
+            let chosen = DeadLetterCondition::new(owner, binding, DeadLetterSelector::ALL);
+            let statement = format!(
+                "SELECT reason, count(*) FROM bridge_kept WHERE {} GROUP BY reason",
+                DeadLetterCondition::CONDITION
+            );
+            let mut counts = Vec::new();
+            for row in connection
+                .query_typed(&statement, &chosen.parameters())
+                .await?
+            {
+                // A row whose reason cannot be read belongs to no reason.
+                let name: Option<&str> = row.try_get(0)?;
+                if let Some(Ok(reason)) = name.map(str::parse) {
+                    counts.push((reason, unsigned(row.try_get(1)?)));
+                }
+            }
+            Ok(counts)
+        }))
     }
 
     fn totals<'a>(

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use bridge_core::{
     BindingKey, BoxFuture, Clock, DeadLetterSelector, DeliveryStore, Exchanges, Move, MoveResult,
-    Permission, Permit, PutTarget, QueueOwnership, ReadFrom, ReadLimit, RetainedKey,
+    Permission, Permit, PutTarget, QueueOwnership, ReadFrom, ReadLimit, Reason, RetainedKey,
     RetainedRecords, RetainedStore, Seq, Store, StoreError, StoreFuture, StoreResources,
     StoreUsage, StoredEntry, StoredMessage, Timestamp, Topic, View, process_task,
 };
@@ -695,6 +695,14 @@ impl Store for SharedStore {
             let (database, owner) = (&shared.database, shared.owner());
             database.count(&owner, &binding, which).await
         })
+    }
+
+    fn count_dead_letters_by_reason(
+        &self,
+        binding: &BindingKey,
+    ) -> StoreFuture<Vec<(Reason, u64)>> {
+        let (shared, binding) = (self.shared.clone(), binding.clone());
+        self.run(async move { shared.database.reasons(&shared.owner(), &binding).await })
     }
 
     fn has_dead_letters(&self, binding: &BindingKey) -> bool {

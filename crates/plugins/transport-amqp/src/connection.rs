@@ -74,7 +74,9 @@ impl AmqpConnection {
         let stream = settings.dial_at(&url.address, login, &credentials).await?;
         let read_budget = Arc::new(ReadBudget::new());
         let last_read = Arc::new(Mutex::new(Instant::now()));
-        let max_message_size = Arc::new(AtomicUsize::new(settings.options.limit.max_message_size));
+        let max_message_size = Arc::new(AtomicUsize::new(
+            settings.options.limit.bytes(settings.memory),
+        ));
         let frames = FrameRepair::new(max_message_size.clone());
         let stream = LimitedStream::new(stream, frames, read_budget.clone(), last_read.clone());
         let stream = Mutex::new(Some(stream.compat()));

@@ -89,7 +89,7 @@ impl RedisConnection {
         &self,
         commands: Vec<Cmd>,
     ) -> Result<Vec<Value>, LinkFault> {
-        let bytes = MAX_REPLY + 2 * self.settings.options.limit.max_message_size;
+        let bytes = MAX_REPLY + 2 * self.settings.options.limit.bytes(self.settings.memory);
         self.exchange(commands, bytes, self.settings.answer_timeout)
             .await
     }

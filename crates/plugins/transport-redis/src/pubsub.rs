@@ -215,7 +215,8 @@ impl Sender for PubSubSender {
             let replies = self.call(messages.map(publish).collect(), largest).await?;
             for (slot, reply) in batch.iter_mut().zip(replies) {
                 slot.answer = Some(match reply {
-                    // The number of subscribers may be zero, as at an MQTT broker.
+                    // Redis answers with the number of clients that have received the message.
+                    Value::Int(0) => Answer::NoSubscriber,
                     Value::Int(_) => Answer::Accepted,
                     Value::ServerError(error) if error.code() == "NOPERM" => {
                         Answer::Refused(Refusal::Forbidden, describe(&error))
@@ -374,7 +375,7 @@ impl PubSubConnection {
     async fn open(settings: &PubSubSettings) -> Result<Self, LinkFault> {
         let (activity, stream) = log_in(settings).await?;
         let (reader, commands) = tokio::io::split(stream);
-        let bytes = settings.options.limit.max_message_size + MAX_CHANNEL_BYTES;
+        let bytes = settings.options.limit.bytes(settings.memory) + MAX_CHANNEL_BYTES;
         let (limit, reader) = AnswerLimit::apply(reader, bytes);
         // The stream keeps an unfinished reply, so a wait for the next one can be cancelled.
         #[expect(

@@ -461,7 +461,13 @@ impl Member<'_> {
         entries: usize,
         command: &Cmd,
     ) -> Result<T, LinkFault> {
-        let largest = self.redis.settings.options.limit.max_message_size + ENTRY_OVERHEAD;
+        let largest = self
+            .redis
+            .settings
+            .options
+            .limit
+            .bytes(self.redis.settings.memory)
+            + ENTRY_OVERHEAD;
         let bytes = if entries > 1 { MAX_READ_BYTES } else { largest };
         self.requested.store(entries, Ordering::Relaxed);
         let reply = self.redis.ask_up_to(bytes, command).await?;

@@ -144,14 +144,20 @@ impl SpaceLedger {
         // So together they may also use half of the room that is reserved for compaction.
         let headroom = (budget.usable() / 8 * 7).saturating_sub(taken);
         let queue = share.saturating_sub(account.queue).min(headroom);
-        let dead_letters = limit.max(share).saturating_sub(account.dead_letters);
+        // Dead letters get half of the room of their binding, so they never hold up a source (I06).
+        let dead_letters = (limit.max(share) / 2).saturating_sub(account.dead_letters);
         let quantity = |bytes: u64| Quantity {
             entries: u64::MAX,
-            bytes: bytes.max(guaranteed),
+            bytes,
         };
         Some(StoreRoom {
-            queue: quantity(limit.saturating_sub(account.used()).max(queue)),
-            dead_letters: quantity(dead_letters.min(headroom)),
+            queue: quantity(
+                limit
+                    .saturating_sub(account.used())
+                    .max(queue)
+                    .max(guaranteed),
+            ),
+            dead_letters: quantity(dead_letters.min(headroom.max(guaranteed))),
         })
     }
 
@@ -247,7 +253,10 @@ mod tests {
             ledger.set_budget(BUDGET, volume, &SLOTS[..2]);
             ledger.add(SLOTS[0], View::Queue, BUDGET.0);
             let room = ledger.room(Some(SLOTS[1])).unwrap();
-            assert!(expected.contains(&room.dead_letters.bytes), "{room:?}");
+            assert!(
+                (1..=share / 2).contains(&room.dead_letters.bytes),
+                "{room:?}"
+            );
             assert!(expected.contains(&fill(&mut ledger, 1)), "{room:?}");
             assert_eq!([0, 1].map(|binding| fill(&mut ledger, binding)), [0, 0]);
         }
@@ -265,15 +274,13 @@ mod tests {
     }
 
     #[test]
-    fn i13_a_full_queue_can_become_dead_letters() {
+    fn i06_dead_letters_get_half_of_the_room_of_their_binding_and_leave_the_rest_to_its_queue() {
+        let all = fill(&mut ledger(2), 0);
         let mut ledger = ledger(2);
-        let step = fill(&mut ledger, 0) / 100;
-        for moved in 0..100 {
-            let room = ledger.room(Some(SLOTS[0])).unwrap().dead_letters;
-            assert!(room.bytes >= step, "after {moved} %");
-            ledger.subtract(SLOTS[0], View::Queue, step);
-            ledger.add(SLOTS[0], View::DeadLetters, step);
-        }
-        assert!(ledger.room(Some(SLOTS[0])).unwrap().dead_letters.bytes < step);
+        let room = ledger.room(Some(SLOTS[0])).unwrap().dead_letters.bytes;
+        assert_eq!(room, all / 2);
+        ledger.add(SLOTS[0], View::DeadLetters, room);
+        assert_eq!(ledger.room(Some(SLOTS[0])).unwrap().dead_letters.bytes, 0);
+        assert_eq!(fill(&mut ledger, 0), all - room);
     }
 }

@@ -17,6 +17,7 @@
 
 mod buffering;
 mod config;
+mod dead_letters;
 mod exchanges;
 mod lifecycle;
 mod offering;
@@ -26,6 +27,7 @@ mod reading;
 pub(crate) mod refusal_log;
 mod replacing;
 mod reporter;
+mod safeguards;
 mod status;
 mod steps;
 mod store_writer;
@@ -47,6 +49,7 @@ use bridge_core::{
 use bridge_trail::DropPolicy;
 
 pub use self::config::LaneConfig;
+use self::dead_letters::Evictions;
 use self::lifecycle::LaneLifecycle;
 use self::prefetcher::Prefetcher;
 use self::replacing::NewestEntries;
@@ -59,15 +62,17 @@ use self::unconfirmed::UnconfirmedMessages;
 pub(crate) use self::verdict::TOO_LARGE;
 pub use self::watch::{WatchReceiver, WatchResult};
 use crate::BindingSpec;
+use crate::delivery::eviction::RoomRequest;
 use crate::delivery::order::{
     DeferralId, Deferrals, DeliveryState, EntryGroup, EntryHandle, EntryOrigin, HeadStatus,
     KeyClass, LaneEntries, LaneEntry, Scheduler, StorageState,
 };
 use crate::delivery::policy::{
     Blame, BlameContext, ConnectionBlame, KeyMemory, LinkTracker, MessageMemory, PolicySettings,
-    Reconnected, RequestBlame, SendWindow, WritePolicy,
+    Qos0Fallback, Reconnected, RequestBlame, SendWindow, WritePolicy,
 };
 use crate::delivery::session::{SessionShare, SinkSession};
+use crate::route::loop_mark::LoopMark;
 use crate::settlement::SettlementToken;
 use crate::telemetry::ages::{AgeTracker, ClockReading};
 
@@ -87,6 +92,8 @@ pub(crate) enum LaneEffect {
     Put(EntryHandle, Arc<StoredMessage>, Placement),
     /// Move a stored message to the dead letters. The answer goes to [`Lane::stored`].
     DeadLetter(EntryHandle, Seq, DeadLetterInfo),
+    /// Delete dead letters to make room for new ones. The answer goes to [`Lane::evicted`].
+    Evict(RoomRequest),
     /// Defer a stored message, or update its deferral. The answer goes to [`Lane::deferral_saved`].
     Defer(DeferralId, DeferInfo),
     /// Let the store accept puts again after a failed one.
@@ -127,6 +134,11 @@ pub(crate) struct Lane {
     settings: PolicySettings,
     blame: Box<dyn Blame>,
     window: SendWindow,
+    qos0: Qos0Fallback,
+    /// Whether the log has the fallback to QoS 0 on this connection.
+    has_logged_fallback: bool,
+    /// Set from the first marked message on.
+    loop_mark: Option<LoopMark>,
     writes: WritePolicy,
     memory: MessageMemory,
     keys: KeyMemory,
@@ -135,6 +147,7 @@ pub(crate) struct Lane {
     // Reads, writes and reports in progress.
     prefetcher: Prefetcher,
     writer: StoreWriter,
+    evictions: Evictions,
     reporter: Reporter,
     effects: VecDeque<LaneEffect>,
 }
@@ -163,6 +176,9 @@ impl Lane {
             session: session.session().clone(),
             settings: config.policy_settings(),
             blame: blame_for(&config, session),
+            qos0: Qos0Fallback::default(),
+            has_logged_fallback: false,
+            loop_mark: None,
             writes: WritePolicy::default(),
             entries: LaneEntries::default(),
             scheduler: Scheduler::default(),
@@ -173,6 +189,7 @@ impl Lane {
             unconfirmed: UnconfirmedMessages::default(),
             prefetcher: Prefetcher::new(usage),
             writer: StoreWriter::default(),
+            evictions: Evictions::default(),
             reporter: Reporter::new(config.clone()),
             effects: VecDeque::new(),
             config,
@@ -248,6 +265,7 @@ impl Lane {
     ) -> (EntryHandle, bool) {
         self.reporter.arrived(&self.time, message);
         self.reporter.steps_succeeded();
+        self.qos0.arrived();
         let number = self.entries.next_number();
         if token.source_waits() || self.config.stores_first(message) {
             self.writes.write_through(number);
@@ -308,6 +326,8 @@ impl Lane {
         }
         let now = self.now();
         self.reporter.link_changed();
+        self.qos0 = Qos0Fallback::default();
+        self.has_logged_fallback = false;
         self.head.set_failed(
             self.has_queue()
                 || self.entries.has(EntryGroup::Arrived)

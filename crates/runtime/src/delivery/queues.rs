@@ -312,6 +312,16 @@ impl Store for BindingQueues {
             .concat()
     }
 
+    fn count_dead_letters_by_reason(
+        &self,
+        binding: &BindingKey,
+    ) -> StoreFuture<Vec<(Reason, u64)>> {
+        let counts = self.each(binding, |name| {
+            self.store.count_dead_letters_by_reason(name)
+        });
+        Box::pin(async { Ok(try_join_all(counts).await?.concat()) })
+    }
+
     fn has_dead_letters(&self, binding: &BindingKey) -> bool {
         self.any(binding, |name| self.store.has_dead_letters(name))
     }

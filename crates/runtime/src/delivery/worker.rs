@@ -29,7 +29,8 @@ use tokio_util::sync::CancellationToken;
 
 use self::bundler::Bundler;
 use crate::delivery::binding::RunningBinding;
-use crate::delivery::lane::{Lane, LaneEffect};
+use crate::delivery::eviction::{self, RoomRequest};
+use crate::delivery::lane::{Lane, LaneConfig, LaneEffect};
 use crate::delivery::order::{DeferralId, EntryHandle};
 use crate::delivery::policy::MessageMemory;
 use crate::memory::Overdraft;
@@ -74,6 +75,8 @@ struct StoreRequests {
 enum Completion {
     Store(EntryHandle, Result<Option<Seq>, StoreError>),
     Defer(DeferralId, Result<(), StoreError>),
+    /// For how many new dead letters room was made, and whether an old one was deleted.
+    Evict(Result<usize, StoreError>, bool),
     /// The result of a read, and the permit that limits concurrent reads.
     Read(
         Result<Vec<StoredEntry>, StoreError>,
@@ -216,6 +219,7 @@ impl<'a> BindingWorker<'a> {
             match completion {
                 Completion::Store(handle, result) => lane.stored(handle, &result, usage),
                 Completion::Defer(id, result) => lane.deferral_saved(&id, &result),
+                Completion::Evict(admitted, has_deleted) => lane.evicted(&admitted, has_deleted),
                 Completion::Read(page, _permit) => lane.read(page),
                 Completion::Memory(overdraft) => lane.memory().add_overdraft(overdraft),
                 Completion::Retained(token) => {
@@ -272,6 +276,7 @@ impl<'a> BindingWorker<'a> {
                     });
                     self.track(moved, |moved| Completion::Defer(id, moved.map(drop)));
                 }
+                Some(LaneEffect::Evict(request)) => self.evict(lane.config(), request),
                 Some(LaneEffect::Read(view, after, limit)) => self.read(view, after, limit),
                 Some(LaneEffect::Resume) => binding.store.resume(&binding.queue_key),
                 Some(LaneEffect::Settle { done, retained }) => {
@@ -299,6 +304,7 @@ impl<'a> BindingWorker<'a> {
             }
         }
         drop(settled);
+        lane.review_window(self.admission.is_some(), || self.is_window_full());
         if lane.take_recall() {
             self.sink.recall(&lane.config().key);
         }
@@ -323,6 +329,12 @@ impl<'a> BindingWorker<'a> {
         Some(idle.min(longest))
     }
 
+    /// Whether the sink waits for a place in its window, and not for the line or a declared rate.
+    fn is_window_full(&self) -> bool {
+        let room = self.sink.room();
+        room.entries == 0 && room.bytes > 0 && self.sink.throttled_by().is_none()
+    }
+
     /// Requests an overdraft if the lane needs one, and frees the unused capacity of the lists
     /// after a burst.
     fn adjust_memory(&mut self, memory: &MessageMemory) {
@@ -343,6 +355,20 @@ impl<'a> BindingWorker<'a> {
         self.store.others.push(Box::pin(async move {
             let permit = store.memory.reads.clone().acquire_owned().await.ok();
             Completion::Read(store.read(&key, view, after, limit).await, permit)
+        }));
+    }
+
+    fn evict(&self, config: &Arc<LaneConfig>, request: RoomRequest) {
+        let (store, key) = (self.binding.store.clone(), self.binding.queue_key.clone());
+        let (config, clock) = (config.clone(), self.binding.clock.clone());
+        self.store.others.push(Box::pin(async move {
+            let mut has_deleted = false;
+            let report = |entry: &StoredEntry| {
+                has_deleted = true;
+                config.record_evicted(entry, clock.wall());
+            };
+            let admitted = eviction::evict(&*store, &key, request, report).await;
+            Completion::Evict(admitted, has_deleted)
         }));
     }
 

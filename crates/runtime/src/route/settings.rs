@@ -11,16 +11,16 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::route::spec::{
-    CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode, OnDeadLettersFull, OnExpired,
-    QueueBounds, ReplayPolicy,
+    CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode, KeepPolicy, OnDeadLettersFull,
+    OnExpired, OnFull, Qos0Policy, QueueBounds, ReplayPolicy,
 };
 
 /// The largest number of filters that are compared with each other. This is only for a warning.
 const MAX_COMPARED: usize = 1_000;
-/// The successor of a mode of version 0.1.0. The limit of the queue is also the default for dead letters.
+/// The successor of a mode of version 0.1.0.
 const INSTEAD_OF_DIRECT_HOLD: &str = "the successor of `direct_hold` is a small queue that lets the source wait: \
-    remove this line, and give each binding `queue: { max_entries: 100, on_full: backpressure }` and \
-    `dead_letters: { max_entries: 1000000 }`; the queue is in `data_dir`, which has to outlive the process";
+    remove this line, and give each binding `queue: { max_entries: 100, on_full: backpressure }`; \
+    the queue is in `data_dir`, which has to outlive the process";
 
 /// Takes messages from one session and publishes them to one or more destinations.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -141,7 +141,7 @@ pub struct BindingSection {
     #[schemars(range(min = 1, max = 65_535))]
     pub max_in_flight: Option<NonZeroU16>,
     /// How many messages may wait, and what happens when the queue is full.
-    pub queue: QueueBounds,
+    queue: QueueSection,
     /// How the bridge retries queued messages that the broker refuses as not authorized.
     deferred: DeferredSection,
     /// How many dead letters are kept, and what happens when there is no room for more.
@@ -159,8 +159,8 @@ pub struct BindingSection {
     /// them at once.
     pub catch_up: CatchUp,
     /// How often a message may pass bindings with this setting; at the next one it becomes a dead
-    /// letter, which ends a loop across several bridges; the count is in the user property
-    /// `bridge-hops`, which needs MQTT 5.
+    /// letter; the count is in the user property `bridge-hops`, which needs MQTT 5; by default, a message
+    /// becomes a dead letter when it returns to a binding that has sent it.
     #[schemars(range(min = 1, max = 255))]
     pub max_hops: Option<NonZeroU8>,
     /// How often the destination may fail on a message without a verdict, as with HTTP 500; then the
@@ -182,6 +182,34 @@ pub struct BindingSection {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
+struct QueueSection {
+    /// How many messages may wait; by default, only `limits.memory` limits them.
+    #[schemars(range(min = 1, max = 1_000_000_000))]
+    max_entries: Option<u64>,
+    /// How many bytes may wait; by default, only the disk budget limits them; with `store.postgres`, whose
+    /// disk the bridge cannot see, the default is `1 GiB`.
+    #[schemars(transform = size("1 KiB", "1024 GiB"))]
+    max_bytes: Option<u64>,
+    /// What happens when the queue is full.
+    #[schemars(extend("default" = "backpressure"))]
+    on_full: OnFull,
+    /// Messages that have waited longer in the bridge expire: see `on_expired`; the wait at the source does
+    /// not count; with `store.postgres`, they leave
+    /// the queue only when the destination is connected again, or when a new message needs their room;
+    /// no limit if left out.
+    #[schemars(transform = duration("1s", "365d"))]
+    max_age: Option<Duration>,
+    /// What happens to a message that was received with QoS 0 and without the retain flag, if the
+    /// destination is not connected.
+    #[schemars(extend("default" = "keep"))]
+    qos0: Qos0Policy,
+    /// Which of the waiting messages of one key are kept; the key is the topic at the destination, or the
+    /// result of `order_by`.
+    #[schemars(extend("default" = "all"))]
+    keep: KeepPolicy,
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
 struct DeferredSection {
     /// How long the bridge retries a message after its first refusal; the next refusal after this
     /// time makes it a dead letter.
@@ -191,24 +219,27 @@ struct DeferredSection {
     #[schemars(transform = duration("1s", "1d"), extend("default" = "2m"))]
     retry_interval: Duration,
     /// How many messages may be deferred; when there is no room for more, a message becomes a dead
-    /// letter at once; the default is the limit of the queue.
+    /// letter at once; by default, only `limits.memory` limits them.
     #[schemars(range(min = 1, max = 1_000_000_000))]
     max_entries: Option<u64>,
-    /// How many bytes may be deferred; the default is the limit of the queue.
+    /// How many bytes may be deferred; by default, only the disk budget limits them; with `store.postgres`,
+    /// the default is that of the queue, and at least `1 GiB`.
     #[schemars(transform = size("1 KiB", "1024 GiB"))]
     max_bytes: Option<u64>,
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
 struct DeadLetterSection {
-    /// How many dead letters are kept; the default is the limit of the queue.
+    /// How many dead letters are kept; by default, they may use half of what `limits.memory` leaves for the
+    /// binding.
     #[schemars(range(min = 1, max = 1_000_000_000))]
     max_entries: Option<u64>,
-    /// How many bytes of dead letters are kept; the default is the limit of the queue.
+    /// How many bytes of dead letters are kept; by default, they may use half of the disk space of the
+    /// binding; with `store.postgres`, the default is that of the queue, and at least `1 GiB`.
     #[schemars(transform = size("1 KiB", "1024 GiB"))]
     max_bytes: Option<u64>,
     /// What happens when there is no room for more dead letters.
-    #[schemars(extend("default" = "discard_newest"))]
+    #[schemars(extend("default" = "discard_commonest"))]
     on_full: OnDeadLettersFull,
 }
 
@@ -293,25 +324,34 @@ impl SourceSection {
 }
 
 impl BindingSection {
-    /// The default limits are those of the queue, because a broker can refuse a whole backlog at
-    /// once (I13).
+    /// The section `queue`.
+    pub fn queue(&self) -> QueueBounds {
+        let queue = &self.queue;
+        QueueBounds {
+            max_entries: queue.max_entries.unwrap_or(u64::MAX),
+            max_bytes: queue.max_bytes.unwrap_or(u64::MAX),
+            on_full: queue.on_full,
+            max_age: queue.max_age,
+            qos0: queue.qos0,
+            keep: queue.keep,
+        }
+    }
+
+    /// The section `deferred`.
     pub fn deferral(&self) -> DeferralSpec {
         DeferralSpec {
             window: self.deferred.window,
             retry_interval: self.deferred.retry_interval,
-            max_entries: self.deferred.max_entries.unwrap_or(self.queue.max_entries),
-            max_bytes: self.deferred.max_bytes.unwrap_or(self.queue.max_bytes),
+            max_entries: self.deferred.max_entries.unwrap_or(u64::MAX),
+            max_bytes: self.deferred.max_bytes.unwrap_or(u64::MAX),
         }
     }
 
-    /// The default limits are those of the queue, as for [`Self::deferral`].
+    /// The section `dead_letters`.
     pub fn dead_letters(&self) -> DeadLetterBounds {
         DeadLetterBounds {
-            max_entries: self
-                .dead_letters
-                .max_entries
-                .unwrap_or(self.queue.max_entries),
-            max_bytes: self.dead_letters.max_bytes.unwrap_or(self.queue.max_bytes),
+            max_entries: self.dead_letters.max_entries.unwrap_or(u64::MAX),
+            max_bytes: self.dead_letters.max_bytes.unwrap_or(u64::MAX),
             on_full: self.dead_letters.on_full,
         }
     }

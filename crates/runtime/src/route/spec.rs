@@ -6,7 +6,7 @@ use std::num::{NonZeroU8, NonZeroU16, NonZeroU32};
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_config::types::{duration, rate, size};
+use bridge_config::types::rate;
 use bridge_core::{
     BatchLimits, BindingKey, Bytes, Durability, Envelope, Message, MessageStage, Name, OrderBy,
     QoS, Quantity, QueueId, Step, StepId, StoredMessage, Subscription, Template, TemplateContext,
@@ -486,31 +486,21 @@ impl ReplacementKey {
     }
 }
 
-/// How many messages may wait in a binding's queue, and what happens if it is full (I13).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+/// How many messages may wait in a binding's queue, and what happens if it is full (I13). A limit of
+/// `u64::MAX` leaves only the budgets.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct QueueBounds {
-    /// How many messages may wait.
-    #[schemars(range(min = 1, max = 1_000_000_000), extend("default" = 1_000_000))]
+    /// The highest number of messages.
     pub max_entries: u64,
-    /// How many bytes may wait.
-    #[schemars(transform = size("1 KiB", "1024 GiB"), extend("default" = "1 GiB"))]
+    /// The highest number of bytes, by [`Quantity::on_disk`].
     pub max_bytes: u64,
     /// What happens when the queue is full.
-    #[schemars(extend("default" = "backpressure"))]
     pub on_full: OnFull,
-    /// Messages that have waited longer in the bridge expire: see `on_expired`; the wait at the source does
-    /// not count; with `store.postgres`, they leave
-    /// the queue only when the destination is connected again, or when a new message needs their room;
-    /// no limit if left out.
-    #[schemars(transform = duration("1s", "365d"))]
+    /// Messages that have waited longer in the bridge expire.
     pub max_age: Option<Duration>,
-    /// What happens to a message that was received with QoS 0 and without the retain flag, if the
-    /// destination is not connected.
-    #[schemars(extend("default" = "keep"))]
+    /// What happens to a message of QoS 0 while the destination is not connected.
     pub qos0: Qos0Policy,
-    /// Which of the waiting messages of one key are kept; the key is the topic at the destination, or the
-    /// result of `order_by`.
-    #[schemars(extend("default" = "all"))]
+    /// Which of the waiting messages of one key are kept.
     pub keep: KeepPolicy,
 }
 
@@ -569,6 +559,13 @@ pub struct DeadLetterBounds {
 }
 
 impl DeadLetterBounds {
+    pub(crate) const fn limit(&self) -> Quantity {
+        Quantity {
+            entries: self.max_entries,
+            bytes: self.max_bytes,
+        }
+    }
+
     /// Whether one more dead letter of `size` bytes fits in beside `kept`.
     pub(crate) const fn have_room(&self, kept: &Quantity, size: u64) -> bool {
         have_room(self.max_entries, self.max_bytes, kept, size)
@@ -579,12 +576,25 @@ impl DeadLetterBounds {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum OnDeadLettersFull {
-    /// The new one is dropped and counted. The first ones are kept, because they usually show the
-    /// cause.
+    /// The commonest reason gives up its newest dead letter, which is counted. So a flood of one failure
+    /// does not push out a rare one.
     #[default]
+    DiscardCommonest,
+    /// The new one is dropped and counted, whatever its reason.
     DiscardNewest,
     /// The new one is held in memory, and its source is not acknowledged, until there is room.
     Hold,
+}
+
+impl OnDeadLettersFull {
+    /// The value in the configuration file.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::DiscardCommonest => "discard_commonest",
+            Self::DiscardNewest => "discard_newest",
+            Self::Hold => "hold",
+        }
+    }
 }
 
 /// What happens to a new message if the queue is full.

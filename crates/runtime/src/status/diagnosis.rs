@@ -100,7 +100,8 @@ impl BindingFacts<'_> {
         let main = [
             store,
             full,
-            self.held_dead_letters(),
+            self.held_dead_letters()
+                .or_else(|| self.lost_dead_letters()),
             sending,
             self.failing_step(),
         ];
@@ -398,6 +399,19 @@ impl BindingFacts<'_> {
                 .because(cause)
                 .since(since),
         )
+    }
+
+    fn lost_dead_letters(&self) -> Option<Symptom> {
+        let lost_at = self.lane.activity.dead_letter_lost_at?;
+        if self.now.monotonic >= lost_at + RECENT {
+            return None;
+        }
+        let summary = format!("{BINDINGS} has no room for more dead letters");
+        let cause = match self.spec.dead_letters.on_full {
+            OnDeadLettersFull::DiscardNewest => "new ones are dropped (on_full: discard_newest)",
+            _ => "the newest ones of the commonest reason are dropped",
+        };
+        Some(Symptom::new(Type::DeadLettersFull, summary).because(cause))
     }
 
     /// What has become of earlier messages. This does not delay the waiting ones.

@@ -494,7 +494,7 @@ impl RuntimeMetrics {
     pub(crate) fn binding(&self, key: &BindingKey) -> BindingMetrics {
         let labels = [key.route.as_str(), key.binding.as_str()];
         let outcome = |outcome| self.by_cause(&self.publish, key, outcome);
-        for policy in ["discard_newest", "hold"] {
+        for policy in ["discard_commonest", "discard_newest", "hold"] {
             self.by_cause(&self.dead_letter_overflow, key, policy);
         }
         for outcome in [
@@ -625,11 +625,8 @@ impl BindingMetrics {
 
     /// Counts a message for which there is no room among the dead letters.
     pub(crate) fn dead_letter_overflow(&self, policy: OnDeadLettersFull) {
-        let policy = match policy {
-            OnDeadLettersFull::DiscardNewest => "discard_newest",
-            OnDeadLettersFull::Hold => "hold",
-        };
-        self.by_cause(&self.all.dead_letter_overflow, policy).inc();
+        self.by_cause(&self.all.dead_letter_overflow, policy.as_str())
+            .inc();
     }
 
     /// Sets how many messages the binding had when its counters began. The sum of all counters is

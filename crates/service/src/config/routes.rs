@@ -1,6 +1,7 @@
 //! The section `routes`: joins each route and each binding with its session.
 
 mod changes;
+mod defaults;
 mod durable;
 mod events;
 mod on_change;
@@ -43,7 +44,7 @@ pub(super) struct PendingRoutes<'a> {
     topic_matches: Vec<TopicMatch>,
 }
 
-/// A route whose bindings do not have the default `max_in_flight` of their sessions yet.
+/// A route whose bindings do not have the [defaults] that depend on their sessions yet.
 struct PendingRoute<'a> {
     spec: RouteSpec,
     /// The section `from`; for a way back, the field `direction`.
@@ -133,22 +134,10 @@ fn warn_of_save_intervals(routes: &[PendingRoute<'_>], sessions: &mut SessionTab
 pub(super) fn connect(
     mut pending: PendingRoutes<'_>,
     sessions: &BTreeMap<Name, ConfiguredSession>,
+    has_shared_store: bool,
 ) -> Vec<RouteSpec> {
     for route in &mut pending.routes {
-        for (binding, section) in route.spec.bindings.iter_mut().zip(&route.bindings) {
-            if let Some(session) = sessions
-                .get(&binding.sink)
-                .filter(|_| !section.has("max_in_flight"))
-            {
-                // The next batch is collected while one is sent.
-                let batch = binding.envelope.batch;
-                let batches =
-                    batch.and_then(|it| NonZeroU16::new(it.max_messages.saturating_mul(2)));
-                binding.max_in_flight = session
-                    .default_window
-                    .max(batches.unwrap_or(NonZeroU16::MIN));
-            }
-        }
+        defaults::apply(route, sessions, has_shared_store);
     }
     let servers = sessions
         .iter()
@@ -572,7 +561,7 @@ fn read_binding(
             Some(false) => RetainPolicy::Never,
         },
         max_in_flight: fields.max_in_flight.unwrap_or(NonZeroU16::MIN),
-        queue: fields.queue,
+        queue: fields.queue(),
         deferral: fields.deferral(),
         dead_letters: fields.dead_letters(),
         max_attempts: fields.max_attempts,

@@ -255,7 +255,10 @@ routes:
     };
     assert_eq!(s.bindings[0].dead_letters, dead_letters);
     assert_eq!(one.deferral.window, Duration::from_secs(900));
-    assert_eq!(one.dead_letters.on_full, OnDeadLettersFull::DiscardNewest);
+    assert_eq!(
+        one.dead_letters.on_full,
+        OnDeadLettersFull::DiscardCommonest
+    );
 }
 
 #[cfg(feature = "postgres")]

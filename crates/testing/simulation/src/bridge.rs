@@ -235,7 +235,7 @@ fn spec(binding: &Binding) -> BindingSpec {
         dead_letters: DeadLetterBounds {
             max_entries: binding.max_dead_letters,
             max_bytes,
-            on_full: OnDeadLettersFull::DiscardNewest,
+            on_full: OnDeadLettersFull::default(),
         },
         max_attempts: 5.try_into().unwrap(),
         on_expired: binding.on_expired,
@@ -243,7 +243,11 @@ fn spec(binding: &Binding) -> BindingSpec {
         retired: false,
         catch_up: CatchUp::default(),
         max_hops: None,
-        envelope: bridge_core::Envelope::default(),
+        envelope: bridge_core::Envelope {
+            raises_qos_0: true,
+            marks_loops: true,
+            ..bridge_core::Envelope::default()
+        },
         response_topics: [].into(),
         steps: Vec::new(),
     }

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use bridge_core::{
     BindingKey, BoxFuture, DeadLetterSelector, MemoryState, MessageId, MoveResult, PeerReplica,
-    QueueId, ReadFrom, ReadLimit, Seq, StateStore, StoreError, StoredEntry,
+    QueueId, ReadFrom, ReadLimit, Reason, Seq, StateStore, StoreError, StoredEntry,
 };
 use bridge_queue_postgres::{
     BlockIndex, CommitResult, DeadLetterTotals, OpenedQueues, OtherOwner, QueueDatabase,
@@ -469,6 +469,18 @@ impl QueueDatabase for DatabaseLine {
         which: DeadLetterSelector,
     ) -> BoxFuture<'a, Result<u64, StoreError>> {
         Box::pin(self.query(move |tables| tables.chosen(binding, which).count() as u64))
+    }
+
+    fn reasons<'a>(
+        &'a self,
+        _: &'a QueueOwner,
+        binding: &'a BindingKey,
+    ) -> BoxFuture<'a, Result<Vec<(Reason, u64)>, StoreError>> {
+        Box::pin(self.query(move |tables| {
+            let all = tables.chosen(binding, DeadLetterSelector::ALL);
+            let infos = all.filter_map(|(_, kept)| kept.dead_letter());
+            infos.map(|info| (info.reason, 1)).collect()
+        }))
     }
 
     fn totals<'a>(

@@ -7,7 +7,8 @@ use std::sync::{Arc, Mutex};
 
 use bridge_core::{
     BindingKey, DeadLetterSelector, DeliveryStore, Move, MoveResult, PutTarget, ReadFrom,
-    ReadLimit, Seq, Store, StoreError, StoreFuture, StoreUsage, StoredEntry, StoredMessage, View,
+    ReadLimit, Reason, Seq, Store, StoreError, StoreFuture, StoreUsage, StoredEntry, StoredMessage,
+    View,
 };
 use tokio::sync::{oneshot, watch};
 
@@ -266,6 +267,16 @@ impl<S: Store> Store for FailingStore<S> {
         match self.read_failure() {
             Some(failure) => failed(failure),
             None => self.store.read_dead_letters(binding, which, from, limit),
+        }
+    }
+
+    fn count_dead_letters_by_reason(
+        &self,
+        binding: &BindingKey,
+    ) -> StoreFuture<Vec<(Reason, u64)>> {
+        match self.read_failure() {
+            Some(failure) => failed(failure),
+            None => self.store.count_dead_letters_by_reason(binding),
         }
     }
 

@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use bridge_core::{
     BindingKey, DeadLetterInfo, DeadLetterSelector, DeferInfo, DeliveryStore, Move, MoveResult,
-    Placement, PutTarget, Quantity, ReadFrom, ReadLimit, Seq, Store, StoreError, StoreFuture,
-    StoreUsage, StoredEntry, StoredMessage, View,
+    Placement, PutTarget, Quantity, ReadFrom, ReadLimit, Reason, Seq, Store, StoreError,
+    StoreFuture, StoreUsage, StoredEntry, StoredMessage, View,
 };
 
 /// Keeps everything until it is dropped, and answers at once.
@@ -279,6 +279,15 @@ impl Store for MemoryStore {
             }
         }
         ready(Ok(page(all, limit)))
+    }
+
+    fn count_dead_letters_by_reason(
+        &self,
+        binding: &BindingKey,
+    ) -> StoreFuture<Vec<(Reason, u64)>> {
+        let all = self.inner().matching(binding, DeadLetterSelector::ALL);
+        let infos = all.into_iter().filter_map(|entry| entry.dead_letter);
+        ready(Ok(infos.map(|info| (info.reason, 1)).collect()))
     }
 
     fn count_dead_letters(

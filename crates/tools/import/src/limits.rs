@@ -67,12 +67,12 @@ pub(crate) fn note(
         ),
         (
             outgoing > 0,
-            "retained messages of QoS 0 are sent with QoS 1, so only `max_in_flight` of them pass in one round trip; \
-             `qos: 0` at the binding is faster, but a cut can then lose a value",
+            "messages of QoS 0 are sent with QoS 1, so only `max_in_flight` of them pass in one round trip; \
+             `qos: 0` at the binding is faster, but a cut can then lose messages",
         ),
         (
             !has_size_limit,
-            "a message above 4 MiB is dropped and reported; for larger ones, raise `max_packet_size` of both sessions",
+            "a message above 1/32 of the memory budget is dropped and reported; for larger ones, raise `max_packet_size` of both sessions",
         ),
         (
             true,

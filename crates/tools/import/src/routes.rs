@@ -32,8 +32,6 @@ pub(crate) struct OutgoingOptions {
     keeps_qos0: bool,
     upgrades_qos: bool,
     strips_retain: bool,
-    max_entries: Option<u64>,
-    max_bytes: Option<u64>,
 }
 
 impl OutgoingOptions {
@@ -48,42 +46,34 @@ impl OutgoingOptions {
             .or(options.flag("cleansession", notes));
         let queues_qos0 = broker.enabled("queue_qos0_messages", notes).is_some()
             || options.word("start_type") == Some("lazy");
+        note_queue_limits(broker, notes);
         Self {
             keeps_qos0: queues_qos0 && is_clean != Some(true),
             upgrades_qos: broker.enabled("upgrade_outgoing_qos", notes).is_some(),
             strips_retain: options.flag("bridge_outgoing_retain", notes) == Some(false),
-            max_entries: larger_limit(broker, "max_queued_messages", 1_000_000, notes),
-            max_bytes: larger_limit(broker, "max_queued_bytes", 1 << 30, notes),
         }
     }
 
     /// Whether one binding can serve both directions.
     const fn is_symmetric(&self) -> bool {
-        !(self.keeps_qos0 || self.upgrades_qos || self.strips_retain || self.is_limited())
-    }
-
-    const fn is_limited(&self) -> bool {
-        self.max_entries.is_some() || self.max_bytes.is_some()
+        !(self.keeps_qos0 || self.upgrades_qos || self.strips_retain)
     }
 }
 
-/// A limit of Mosquitto's queue, if it is above the `default` of ours. A lower one would drop messages
-/// that Mosquitto delivers: our queue also holds those in flight, and retained ones of QoS 0.
-fn larger_limit(
-    broker: &Directives,
-    name: &str,
-    default: u64,
-    notes: &mut ImportNotes,
-) -> Option<u64> {
-    let limit = broker.number(name, notes)?;
-    if limit < default {
-        let text = format!(
-            "`{name}` is not translated: each route queues up to a million messages or 1 GiB; to change \
-             that, set `queue` at its binding"
-        );
-        notes.differs(&broker.get(name)?.line, text);
+/// The limits of Mosquitto's queue would drop messages that Mosquitto delivers: our queue also holds those
+/// in flight, and retained ones of QoS 0.
+fn note_queue_limits(broker: &Directives, notes: &mut ImportNotes) {
+    for name in ["max_queued_messages", "max_queued_bytes"] {
+        if broker.number(name, notes).is_some()
+            && let Some(directive) = broker.get(name)
+        {
+            let text = format!(
+                "`{name}` is not translated: a queue may use the budgets for memory and disk; for a lower \
+                 limit, set `queue` at its binding"
+            );
+            notes.differs(&directive.line, text);
+        }
     }
-    (limit > default).then_some(limit)
 }
 
 /// The routes of a connection, in the order of their lines.
@@ -369,18 +359,10 @@ impl ImportedRoute<'_> {
         }
         yaml.section("queue", |yaml| {
             if !upgrades && !outgoing.is_some_and(|options| options.keeps_qos0) {
-                yaml.comment("As in Mosquitto, QoS 0 is not sent after an outage. `keep` sends it.");
+                yaml.comment(
+                    "As in Mosquitto, QoS 0 is not sent after an outage. `keep` sends it.",
+                );
                 yaml.field("qos0", "drop");
-            }
-            let Some(options) = outgoing.filter(|options| options.is_limited()) else {
-                return;
-            };
-            yaml.comment("The limits of Mosquitto's queue. Without these fields, a million messages or 1 GiB can wait.");
-            if let Some(entries) = options.max_entries {
-                yaml.field("max_entries", entries.min(1_000_000_000));
-            }
-            if let Some(bytes) = options.max_bytes {
-                yaml.field("max_bytes", format_args!("{} B", bytes.min(1 << 40)));
             }
         });
     }

@@ -17,7 +17,7 @@ use crate::yaml::{self, YamlWriter, quote};
 /// The session with the events of the bridge. The names of all other sessions have a dash.
 pub(crate) const EVENTS: &str = "events";
 
-/// The default of `max_packet_size`.
+/// The default of `max_packet_size` with the smallest memory budget.
 const MAX_PACKET_SIZE: u64 = 4 << 20;
 
 /// The default of `max_inflight_messages` in Mosquitto.

@@ -142,10 +142,6 @@ fn each_option_becomes_its_field() {
             "max_in_flight: 3 max_packet_size: 9000000 B",
         ),
         (
-            "max_queued_messages 5000000",
-            "qos0: drop max_entries: 5000000",
-        ),
-        (
             "address a1-ats.iot.eu-west-1.amazonaws.com:8883",
             "preset: aws-iot",
         ),
@@ -433,7 +429,7 @@ fn each_way_to_do_worse_is_named_only_where_it_applies() {
         ),
         ("the rate", "topic t\naddress thingsboard.cloud", "topic t"),
         ("`max_qos`", "topic t\nmax_qos 1", "topic t\nmax_qos 2"),
-        ("a million", "topic t\nmax_queued_messages 0", "topic t"),
+        ("the budgets", "topic t\nmax_queued_messages 0", "topic t"),
     ] {
         let is_named = |lines| {
             of_connection(lines)

@@ -478,7 +478,11 @@ impl BindingQueue {
                     cleared = 0;
                     let was_suspect = std::mem::replace(&mut traffic.is_suspect, true);
                     broken.extend((!was_suspect && traffic.is_full()).then_some(key));
-                } else if traffic.is_suspect && matches!(answer, Answer::Accepted | Answer::Skipped)
+                } else if traffic.is_suspect
+                    && matches!(
+                        answer,
+                        Answer::Accepted | Answer::Skipped | Answer::NoSubscriber
+                    )
                 {
                     traffic.is_suspect = self.suspects.accepted(slot.outgoing.key());
                     cleared += 1;

@@ -155,7 +155,7 @@ async fn why_not_accepted(sender: &dyn Sender, outgoing: Outgoing) -> Option<Str
     }
     let [BatchSlot { answer, .. }] = batch;
     match answer {
-        Some(Answer::Accepted | Answer::Skipped) => None,
+        Some(Answer::Accepted | Answer::Skipped | Answer::NoSubscriber) => None,
         mut other => Some(other.as_mut().and_then(Answer::detail_mut).map_or_else(
             || "no answer arrived".to_owned(),
             |detail| detail.chars().take(200).collect(),

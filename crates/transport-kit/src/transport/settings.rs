@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use bridge_core::{Backoff, Name};
+use bridge_core::{Backoff, MemoryBudget, Name};
 use bridge_net::IdleTimeout;
 use bridge_net::TcpDialer;
 use bridge_net::dial::{DialTarget, HttpProxy, MaybeTlsStream};
@@ -24,6 +24,8 @@ pub struct SessionSettings<O: ?Sized = dyn fmt::Debug + Send + Sync> {
     pub bridge: Name,
     /// The name of this replica.
     pub instance: String,
+    /// The memory that the bridge may use.
+    pub memory: MemoryBudget,
     /// The URL.
     pub url: Url,
     /// The other URLs, if the session has a list. They have the same scheme.
@@ -98,6 +100,7 @@ impl<O> SessionSettings<O> {
             backoff: Backoff::default(),
             receive_maximum: 1_000,
             trusts_mqtt_header: false,
+            memory: MemoryBudget::new(MemoryBudget::MIN),
             options,
         }
     }

@@ -23,7 +23,7 @@ pub(super) struct MqttBindingSection {
     /// Instead of `topic`: whole levels to add at the beginning, for example "plants/7/".
     add_prefix: Option<String>,
     /// The QoS to publish with.
-    #[schemars(extend("default" = "keep"))]
+    #[schemars(extend("default" = "auto"))]
     qos: PublishQos,
     /// The retain flag to publish with.
     #[schemars(extend("default" = "keep"))]
@@ -52,6 +52,10 @@ struct BundleSection {
 
 #[derive(Deserialize, JsonSchema)]
 enum PublishQos {
+    /// Like `keep`, but a message of QoS 0 gets QoS 1 as long as the send window keeps up, so that a
+    /// refusal is seen and a lost connection loses nothing.
+    #[serde(rename = "auto")]
+    Auto,
     /// The QoS of the received message, but at least 1 for a retained message, so that no value is lost.
     #[serde(rename = "keep")]
     Keep,
@@ -87,6 +91,8 @@ impl MqttBindingSection {
         if let Some(batch) = &self.batch {
             batch.add_to(&mut envelope, &section.at("batch"), route);
         }
+        // A bundle has its own acknowledgement.
+        envelope.raises_qos_0 = matches!(self.qos, PublishQos::Auto) && self.batch.is_none();
         let topic = self.template(section, route)?;
         // Without a valid session, this may be the binding of another transport.
         if section.has("topic") && section.is_valid() && !has_fixed_topics(section) {
@@ -95,7 +101,7 @@ impl MqttBindingSection {
         Some(BindingTarget {
             topic,
             qos: match self.qos {
-                PublishQos::Keep => None,
+                PublishQos::Auto | PublishQos::Keep => None,
                 PublishQos::AtMostOnce => Some(QoS::AtMostOnce),
                 PublishQos::AtLeastOnce => Some(QoS::AtLeastOnce),
                 PublishQos::ExactlyOnce => Some(QoS::ExactlyOnce),

@@ -94,7 +94,8 @@ fn index_limits(config: &Config) -> IndexLimits {
 /// The limits of the index, if they are lower than those of the queues.
 fn message_limit(config: &Config) -> Option<IndexLimits> {
     let bindings = config.routes.iter().flat_map(|route| &route.bindings);
-    let configured: u64 = bindings.map(|binding| binding.queue.max_entries).sum();
+    let limits = bindings.map(|binding| binding.queue.max_entries);
+    let configured = limits.fold(0, u64::saturating_add);
     Some(index_limits(config)).filter(|limits| limits.shared < configured)
 }
 

@@ -62,7 +62,7 @@ async fn i13_full_dead_letters_keep_the_first_and_count_what_they_discard() {
     assert_eq!(metrics.whole("bridge_dropped_total", &full), Some(3));
     let ready = env.get("/readyz").await.unwrap().body;
     assert!(
-        ready.contains("dropped messages: there was no room for more dead letters"),
+        ready.contains("has no room for more dead letters"),
         "{ready}"
     );
     // Accepted messages are still delivered.

@@ -94,7 +94,7 @@ async fn i08_messages_leave_a_bundle_with_their_flags_properties_expiry_and_orde
         })
         .await;
         let config = TestConfig::between(env.destination.url(), home.url());
-        let _far = unpacker(config.plant(&protocol)).await;
+        let _far = unpacker(config.plant(&protocol).binding("qos: keep")).await;
         let mut subscriber = subscriber(home.port()).await;
         let mut publisher = RawClient::connect(env.source.port(), "p").await.unwrap();
         for message in sent.clone() {

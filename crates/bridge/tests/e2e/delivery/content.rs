@@ -12,7 +12,14 @@ async fn cross(messages: &[RawPublish]) -> Vec<RawPublish> {
     let arrived = subscriber.collect(messages.len(), TIMEOUT).await.unwrap();
     env.drained(messages.len() as u64).await;
     assert_no_more(env.destination.port(), &mut subscriber).await;
-    arrived
+    arrived.into_iter().map(without_mark).collect()
+}
+
+/// The message without the one property that the bridge adds.
+fn without_mark(mut message: RawPublish) -> RawPublish {
+    let is_mark = |it: &mut _| matches!(it, RawProperty::User((name, _)) if name == "bridge-via");
+    assert_eq!(message.properties.extract_if(.., is_mark).count(), 1);
+    message
 }
 
 fn user_properties(message: &RawPublish) -> Vec<(String, String)> {
@@ -91,7 +98,7 @@ async fn every_qos_and_every_payload_crosses() {
         let arrived = of_topic
             .next()
             .unwrap_or_else(|| panic!("no {}", sent.topic));
-        assert_eq!(arrived.qos, sent.qos, "{}", sent.topic);
+        assert_eq!(arrived.qos, sent.qos.max(1), "{}", sent.topic);
         assert!(arrived.payload == sent.payload, "{}", sent.topic);
         assert!(!arrived.retain);
     }
@@ -173,7 +180,7 @@ async fn alias_and_subscription_identifier_stay_behind_and_all_else_crosses_in_o
     );
     eventually("both arrive", || destination.publish_count() == 2).await;
     for (received, text) in destination.publishes().iter().zip(["1", "2"]) {
-        let arrived = &received.publish;
+        let arrived = &without_mark(received.publish.clone());
         assert_eq!((arrived.topic.as_str(), arrived.text()), ("a/b", text));
         let pairs = [("z", "1"), ("a", "2"), ("z", "3")];
         let pairs = pairs.map(|(name, value)| (name.to_owned(), value.to_owned()));

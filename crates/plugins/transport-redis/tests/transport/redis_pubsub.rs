@@ -92,6 +92,18 @@ async fn i35_a_failed_login_holds_the_binding_and_a_forbidden_channel_is_deferre
         .await;
     has_condition(&site, "WRONGPASS").await;
     redis.call("ACL SETUSER me on >pw &open +publish").await;
-    site.until(|ledger| (ledger.delivered, ledger.deferred) == (2, 1))
+    site.until(|ledger| (ledger.dropped, ledger.deferred) == (2, 1))
         .await;
+}
+
+#[tokio::test]
+async fn i43_a_message_without_a_subscriber_counts_as_dropped() {
+    let redis = RedisServer::start().await;
+    redis.call("ACL SETUSER me on >pw &* +@all").await;
+    let site = ConformanceSetup::sending(executable(), &session(&redis), "").await;
+    site.publish((0..10).map(|n| RawPublish::new("t", n.to_string())))
+        .await;
+    site.until(|ledger| (ledger.delivered, ledger.dropped) == (0, 10))
+        .await;
+    has_condition(&site, "had no subscriber").await;
 }

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use bridge_core::{
     Backoff, BindingKey, ClockHistory, ConnectionLimits, Dispatch, Envelope, Exchanges, LinkState,
-    Message, Outgoing, QoS, Seq, StoredMessage, Timestamp, Topic,
+    Message, Outgoing, QoS, Seq, StoredEntry, StoredMessage, Timestamp, Topic,
 };
-use bridge_trail::{MessageOutcome, Trail, TrailRecord};
+use bridge_trail::{DropPolicy, MessageOutcome, Trail, TrailRecord};
 
 use crate::delivery::order::{EntryOrigin, LaneEntry};
 use crate::delivery::policy::PolicySettings;
@@ -38,7 +38,7 @@ pub struct LaneConfig {
     pub(crate) metrics: BindingMetrics,
     /// The delays between retries.
     pub(crate) backoff: Backoff,
-    /// The random numbers for the delays.
+    /// The random numbers for the delays and for the loop mark.
     pub(crate) random: fn() -> u32,
     /// Records what became of each message.
     pub(crate) trail: Trail,
@@ -230,6 +230,16 @@ impl LaneConfig {
             event,
             left_out: 0,
         });
+    }
+
+    /// Counts and records a dead letter that was deleted to make room for one of a rarer reason.
+    pub(crate) fn record_evicted(&self, entry: &StoredEntry, now: Timestamp) {
+        let policy = DropPolicy::DeadLettersFull;
+        self.metrics.dropped_queued(policy);
+        if let Ok(stored) = &entry.message {
+            let (outcome, took) = (MessageOutcome::Dropped(policy), now.since(stored.arrived()));
+            self.record(stored, None, outcome, Some(entry.seq), now, took);
+        }
     }
 
     /// Records what became of a message, when, and how long the binding had it. `sent_to` is the

@@ -56,6 +56,9 @@ impl Lane {
     /// Offers the next message, if there is one. Messages before it may be parked, deferred or
     /// dropped instead.
     pub(super) fn offer_next(&mut self, offers: bool, usage: UsageFn<'_>) {
+        if self.qos0.is_draining() && !self.entries.has(EntryGroup::InFlight) {
+            self.qos0.drained(self.now());
+        }
         if !self.with_blame(|blame, cx| blame.may_choose(cx)) {
             return;
         }
@@ -204,6 +207,7 @@ impl Lane {
         let is_held_up = self.lifecycle.is_restarting()
             || (self.config.orders_by_key() && self.recalls_at_stop())
             || self.is_restoring()
+            || self.qos0.is_draining()
             || self.newest.as_ref().is_some_and(NewestEntries::is_scanning);
         (self.can_send() || (self.finishes_in_pause() && self.window.retry_at() <= self.now()))
             && self.window.has_room(in_flight, self.entries.oldest_offer(), max, self.now())
@@ -349,8 +353,9 @@ impl Lane {
 
     fn needs_probe(&self, key: &Topic, stored: &StoredMessage) -> bool {
         // A message of QoS 0 has no answer, so a probe would show nothing.
-        self.config.spec.qos_of(&stored.message) != QoS::AtMostOnce
-            && self.blame.needs_probe(key, stored.message.size())
+        let is_answered =
+            self.config.spec.qos_of(&stored.message) != QoS::AtMostOnce || self.raises_qos(stored);
+        is_answered && self.blame.needs_probe(key, stored.message.size())
     }
 
     /// Whether a message of the queue has to wait because of the rate of `catch_up`.
@@ -398,11 +403,19 @@ impl Lane {
             }
             outgoing = self.config.outgoing_again(entry, &limits, &self.time);
         }
-        match outgoing {
-            Ok(outgoing) => {
-                let entry = entry.seq().and_then(|seq| self.entry_key(seq, stored));
-                return Some(Outgoing { entry, ..outgoing });
+        if let Ok(outgoing) = &mut outgoing {
+            outgoing.entry = entry.seq().and_then(|seq| self.entry_key(seq, stored));
+            if self.raises_qos(stored) {
+                outgoing.message.qos = QoS::AtLeastOnce;
             }
+        }
+        let is_from_operator = stored.cause.is_some();
+        let marked = outgoing.and_then(|mut outgoing| {
+            self.mark(&mut outgoing.message, is_from_operator, &limits)?;
+            Ok(outgoing)
+        });
+        match marked {
+            Ok(outgoing) => return Some(outgoing),
             Err(MappingError::Expired) => self.expire(handle),
             Err(MappingError::Refused(reason)) => self.give_up(handle, reason, None),
             Err(MappingError::Template(reason, why)) => self.give_up(handle, reason, Some(why)),

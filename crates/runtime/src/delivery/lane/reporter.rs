@@ -87,6 +87,8 @@ pub(crate) struct LaneActivity {
     /// How many messages were delivered, were dropped by a policy, and became dead letters.
     pub(crate) delivered: u64,
     pub(crate) dropped: u64,
+    /// When a dead letter was last dropped for lack of room, on the monotonic clock.
+    pub(crate) dead_letter_lost_at: Option<Duration>,
     pub(crate) dead_lettered: u64,
     /// When the latest message was delivered, on the monotonic clock.
     pub(crate) last_delivered: Option<Duration>,
@@ -304,7 +306,9 @@ impl Reporter {
     }
 
     pub(super) fn dropped(&mut self, entry: &LaneEntry, policy: DropPolicy, time: &AgeTracker) {
-        if !matches!(
+        if policy == DropPolicy::DeadLettersFull {
+            self.dead_letter_lost(time);
+        } else if !matches!(
             policy,
             DropPolicy::Step(_) | DropPolicy::Skipped | DropPolicy::Purged | DropPolicy::Replaced
         ) {
@@ -692,6 +696,12 @@ impl Reporter {
         for _ in counted.unwrap_or(0)..waiting {
             self.config.metrics.dead_letter_overflow(policy);
         }
+    }
+
+    /// A new or an old dead letter was dropped, because there was no room.
+    pub(super) fn dead_letter_lost(&mut self, time: &AgeTracker) {
+        self.activity.dropped += 1;
+        self.activity.dead_letter_lost_at = Some(time.now().monotonic);
     }
 
     pub(super) fn dead_letter_fits(&mut self) {

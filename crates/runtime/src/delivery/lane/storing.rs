@@ -9,13 +9,13 @@ use bridge_trail::DropPolicy;
 
 use super::prefetcher::{READ_AHEAD, ReadPurpose, is_below, low_water};
 use super::{Lane, LaneEffect, UsageFn};
+use crate::OnFull;
 use crate::delivery::order::{
     DeferralChange, DeferralId, DeliveryState, EntryGroup, EntryHandle, EntryOrigin, LaneEntry,
     SendOrder, StorageState,
 };
 use crate::delivery::policy::{StoreBounds, WriteContext, memory_of};
 use crate::settlement::SettlementToken;
-use crate::{OnDeadLettersFull, OnFull};
 
 /// How often a lane looks for expired messages while its destination is not connected.
 pub(super) const EXPIRY_INTERVAL: Duration = Duration::from_secs(5);
@@ -276,65 +276,6 @@ impl Lane {
         }
     }
 
-    // === dead letters ===
-
-    /// Writes dead letters in their order, as long as there is room for them.
-    fn write_dead_letter(&mut self, usage: UsageFn<'_>) -> Option<LaneEffect> {
-        let (handle, entry) = self.entries.first(EntryGroup::GivenUp)?;
-        let (bounds, waiting) = (
-            self.config.spec.dead_letters,
-            self.entries.quantity(EntryGroup::GivenUp).entries,
-        );
-        let moving = self.entries.quantity(EntryGroup::DeadLetterMove);
-        let (size, mut stored) = (entry.size(), usage());
-        if self.writer.keeps_its_space(moving, size, &stored)
-            && entry.seq().is_some()
-            && let Some(room) = &mut stored.room
-        {
-            room.dead_letters.bytes = u64::MAX;
-        }
-        let room = StoreBounds {
-            given_up_first: moving,
-            ..self.bounds(stored)
-        };
-        if self.lifecycle.is_removed() || room.fit_dead_letters(Quantity::default(), size) {
-            self.reporter.dead_letter_fits();
-            return self.entries.update(handle, |entry| {
-                let DeliveryState::GivenUp { info, requested } = &mut entry.delivery else {
-                    return None;
-                };
-                *requested = true;
-                let info = (**info).clone();
-                Some(match entry.seq() {
-                    Some(seq) => LaneEffect::DeadLetter(handle, seq, info),
-                    None => {
-                        LaneEffect::Put(handle, entry.message.clone(), Placement::DeadLetter(info))
-                    }
-                })
-            })?;
-        }
-        // The dead letters that are being moved may be counted twice: here and in the store's
-        // usage. Wait for the moves before deciding that there is no room.
-        if self.entries.has(EntryGroup::DeadLetterMove) {
-            return None;
-        }
-        self.reporter.dead_letters_full(waiting);
-        if bounds.on_full == OnDeadLettersFull::DiscardNewest {
-            self.drop_message(handle, DropPolicy::DeadLettersFull);
-        } else if self.lifecycle.is_stopping() {
-            // No operator makes room during a stop, so leave the messages that are not stored with
-            // their source.
-            let in_memory = self
-                .entries
-                .of(EntryGroup::GivenUp)
-                .filter(|(_, entry)| entry.seq().is_none());
-            for handle in in_memory.map(|(handle, _)| handle).collect::<Vec<_>>() {
-                self.leave(handle);
-            }
-        }
-        None
-    }
-
     // === answers ===
 
     /// Processes the answer to an [`LaneEffect::Put`] or an [`LaneEffect::DeadLetter`]: the number
@@ -414,7 +355,7 @@ impl Lane {
         self.reporter.flush_answered();
     }
 
-    fn store_answered(&mut self, failure: Option<&StoreError>) {
+    pub(super) fn store_answered(&mut self, failure: Option<&StoreError>) {
         if self
             .writer
             .answered(failure.is_some(), self.now(), |n| self.settings.delay(n))
@@ -557,7 +498,7 @@ impl Lane {
     }
 
     /// Removes a message that is only in memory, without settling it.
-    fn leave(&mut self, handle: EntryHandle) -> Option<SettlementToken> {
+    pub(super) fn leave(&mut self, handle: EntryHandle) -> Option<SettlementToken> {
         self.unschedule(handle);
         self.note_leaving(handle);
         let entry = self.entries.remove(handle)?;

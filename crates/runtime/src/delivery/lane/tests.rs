@@ -149,6 +149,7 @@ impl LaneHarness {
             match self.next()? {
                 LaneEffect::Offer(handle, _) => return Some(handle),
                 LaneEffect::Acknowledge(token) => token.settled(),
+                LaneEffect::Evict(_) => self.lane.evicted(&Ok(0), false),
                 LaneEffect::Put(handle, ..) | LaneEffect::DeadLetter(handle, ..) => {
                     happens(&mut self.lane, handle, "stored");
                 }

@@ -64,6 +64,10 @@ impl Lane {
             Ok(Answer::Skipped) => {
                 self.accepted(attempt, MessageOutcome::Dropped(DropPolicy::Skipped), None);
             }
+            Ok(Answer::NoSubscriber) => {
+                let outcome = MessageOutcome::Dropped(DropPolicy::NoSubscriber);
+                self.accepted(attempt, outcome, None);
+            }
             Ok(Answer::Accepted) => self.accepted(attempt, MessageOutcome::Delivered, None),
             Ok(Answer::Answered {
                 by: AckPacket::Written,
@@ -185,6 +189,8 @@ impl Lane {
             return;
         };
         (self.window).accepted(offer.round, self.config.spec.max_in_flight, now);
+        self.qos0
+            .accepted(self.would_raise_qos(&entry.message), now);
         if !offer.was_parked {
             self.window.accepted_in_order(key);
         }

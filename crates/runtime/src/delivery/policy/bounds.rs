@@ -42,6 +42,14 @@ impl StoreBounds<'_> {
         self.dead_letters.have_room(&kept, size) && self.usage.dead_letters_take(before)
     }
 
+    /// The room for further dead letters, with the bytes of [`Quantity::on_disk`].
+    pub(crate) fn dead_letter_room(&self) -> Quantity {
+        let kept = self.usage.own_dead_letters().on_disk();
+        let declared = self.dead_letters.limit().saturating_sub(kept);
+        let budget = self.usage.room.map_or(Quantity::MAX, |it| it.dead_letters);
+        declared.min(budget)
+    }
+
     /// The room after a message has left the queue.
     pub(crate) fn without(mut self, size: u64) -> Self {
         let usage = &mut self.usage;

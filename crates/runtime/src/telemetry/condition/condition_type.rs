@@ -92,9 +92,9 @@ condition_types! {
     /// A destination accepts no messages for now.
     DestinationOverloaded "destination_overloaded", Warning, "BridgeQueueBlocked",
         "raise the limits of the destination, or send less with `catch_up.rate`";
-    /// Refused messages wait in memory, because there is no room for more dead letters.
+    /// There is no room for more dead letters, so they are dropped or wait in memory.
     DeadLettersFull "dead_letters_full", Critical, "BridgeDeadLettersFull",
-        "redrive or delete dead letters, or raise the limits in `dead_letters`";
+        "redrive or delete dead letters, or raise the limits in `dead_letters` or `limits`";
     /// The latest messages of a binding have all become deferred messages or dead letters.
     DestinationRefusing "destination_refusing", Critical, "BridgeMessagesStopped",
         "correct what the cause names (the login, the address in the binding, or the access rules of the destination), then redrive any dead letters, or resend their originals if a step had changed them";

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use bridge_config::Cursor;
 use bridge_core::{Name, OrderBy};
-use bridge_runtime::{BindingSpec, CatchUpOrder, KeepPolicy, OnDeadLettersFull, OnFull, RouteSpec};
+use bridge_runtime::{BindingSpec, CatchUpOrder, KeepPolicy, RouteSpec};
 use bridge_transport::SessionConfig;
 use bridge_transport_kit::{ConfiguredSession, Roles};
 
@@ -14,33 +14,11 @@ use super::PendingRoute;
 /// The first level of each topic of Sparkplug B.
 const SPARKPLUG: &str = "spBv1.0";
 
-/// A queue with a lower `max_entries` is meant to leave the backlog at the source, and not to limit dead letters.
-const SMALL_QUEUE: u64 = 1_000;
-
 pub(super) fn check(route: &PendingRoute<'_>, sessions: &BTreeMap<Name, ConfiguredSession>) {
     for (binding, section) in route.spec.bindings.iter().zip(&route.bindings) {
         check_keep(binding, section);
         check_max_age(&route.spec, binding, section, sessions);
         check_order(&route.spec, binding, section, sessions);
-        // A way back has the section of its forward binding, which needs only one warning.
-        if route.ordered_by.is_some() {
-            check_dead_letters(binding, section);
-        }
-    }
-}
-
-/// A binding whose queue drops messages has accepted a loss, so it gets no warning.
-fn check_dead_letters(binding: &BindingSpec, section: &Cursor<'_>) {
-    let most = binding.queue.max_entries;
-    if most < SMALL_QUEUE
-        && binding.queue.on_full == OnFull::Backpressure
-        && binding.dead_letters.on_full == OnDeadLettersFull::DiscardNewest
-        && !section.at("dead_letters").has("max_entries")
-    {
-        section.at("queue").key("max_entries").warn(
-            format_args!("dead letters have this limit too, so the bridge keeps only {most} of them, and drops further ones"),
-            "give them a limit of their own, as in `dead_letters: { max_entries: 1000000 }`",
-        );
     }
 }
 

@@ -163,26 +163,49 @@ fn sample_gets_a_warning_behind_an_on_change_without_a_heartbeat() {
 }
 
 #[test]
-fn a_small_queue_gets_a_warning_if_it_makes_the_binding_drop_dead_letters() {
-    let both = format!("direction: both, {COMMANDS}");
-    for (binding, warnings) in [
-        ("queue: { max_entries: 100 }", 1),
-        ("queue: { max_entries: 1000 }", 0),
-        ("queue: { max_entries: 100, on_full: drop_oldest }", 0),
-        (
-            "queue: { max_entries: 100 }, dead_letters: { max_entries: 100 }",
-            0,
-        ),
-        (
-            "queue: { max_entries: 100 }, dead_letters: { on_full: hold }",
-            0,
-        ),
-    ] {
-        for route in [COMMANDS, both.as_str()] {
-            let (is_valid, text) = checked("", "", route, binding);
-            assert!(is_valid, "{text}");
-            let found = text.matches("dead letters have this limit too").count();
-            assert_eq!(found, warnings, "{route} {binding}: {text}");
-        }
+fn i43_only_the_budgets_and_the_declared_limits_apply() {
+    const GIB: u64 = 1 << 30;
+    let shared = "store: { postgres: { url: 'postgres://u@db/x' } }";
+    let mut cases = vec![
+        ("", "", [u64::MAX; 3]),
+        ("", "queue: { max_bytes: 1 GiB }", [GIB, u64::MAX, u64::MAX]),
+    ];
+    if cfg!(feature = "postgres") {
+        cases.extend([
+            (shared, "", [GIB; 3]),
+            (shared, "queue: { max_bytes: 1 KiB }", [1_024, GIB, GIB]),
+            (shared, "queue: { max_bytes: 8 GiB }", [8 * GIB; 3]),
+        ]);
+    }
+    for (store, fields, expected) in cases {
+        let config = good(&format!(
+            r"bridge: {{ id: b }}
+data_dir: d
+{store}
+sessions:
+  from: {{ url: mqtt://a, client_id: a, session_mode: {mode} }}
+  to: {{ url: mqtt://b, client_id: b, session_mode: {mode} }}
+routes:
+  r: {{ {COMMANDS}, bindings: {{ out: {{ session: to, {fields} }} }} }}
+",
+            mode = if store.is_empty() {
+                "persistent"
+            } else {
+                "exclusive"
+            },
+        ));
+        let it = &config.routes[0].bindings[0];
+        let bytes = [
+            it.queue.max_bytes,
+            it.deferral.max_bytes,
+            it.dead_letters.max_bytes,
+        ];
+        assert_eq!(bytes, expected, "{store} {fields}");
+        let entries = [
+            it.queue.max_entries,
+            it.deferral.max_entries,
+            it.dead_letters.max_entries,
+        ];
+        assert_eq!(entries, [u64::MAX; 3]);
     }
 }

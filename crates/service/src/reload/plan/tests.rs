@@ -97,7 +97,7 @@ async fn the_plan_says_where_each_queue_goes() {
         ),
         (
             "out: {",
-            "out: { queue: { on_full: drop_oldest },",
+            "out: { queue: { max_entries: 1000, on_full: drop_oldest },",
             Some(QueueFate::Dropped),
         ),
         ("id: test", "id: staging", Some(QueueFate::Orphaned)),

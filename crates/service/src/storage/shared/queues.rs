@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bridge_core::{
     BindingKey, BoxFuture, DeadLetterSelector, DeliveryStore, Exchanges, Move, MoveResult, Name,
-    PeerReplica, PutTarget, QueueOwnership, ReadFrom, ReadLimit, Replicas, RetainedRecords,
+    PeerReplica, PutTarget, QueueOwnership, ReadFrom, ReadLimit, Reason, Replicas, RetainedRecords,
     RetainedStore, Seq, Store, StoreError, StoreFuture, StoreResources, StoreUsage, StoredEntry,
     StoredMessage, Timestamp, Topic, View,
 };
@@ -251,6 +251,13 @@ impl Store for ReplicaQueues {
         which: DeadLetterSelector,
     ) -> StoreFuture<u64> {
         self.own.count_dead_letters(binding, which)
+    }
+
+    fn count_dead_letters_by_reason(
+        &self,
+        binding: &BindingKey,
+    ) -> StoreFuture<Vec<(Reason, u64)>> {
+        self.own.count_dead_letters_by_reason(binding)
     }
 
     fn has_dead_letters(&self, binding: &BindingKey) -> bool {

@@ -82,7 +82,7 @@ impl Block {
 }
 
 impl KeptMessage {
-    const fn dead_letter(&self) -> Option<&DeadLetterInfo> {
+    pub(super) const fn dead_letter(&self) -> Option<&DeadLetterInfo> {
         match &self.place {
             Placement::DeadLetter(info) => Some(info),
             Placement::Queue | Placement::Deferred(_) => None,

@@ -234,7 +234,9 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
                 || plan.has(refuses) && (is_stranded || within(2 * WINDOW, &restarts))
         }
         // These are about messages or counters, which other promises check.
-        Type::DeadLetters | Type::MessagesDropped | Type::SourceLoss => true,
+        Type::DeadLetters | Type::DeadLettersFull | Type::MessagesDropped | Type::SourceLoss => {
+            true
+        }
         Type::DestinationRefusing => {
             refusal || plan.max_packet_size.is_some() || plan.bottleneck.is_some()
         }
@@ -248,7 +250,6 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         Type::RetainedRecordsFull => plan.cache_limit.is_some(),
         // No world has a cause for these.
         Type::DestinationOverloaded
-        | Type::DeadLettersFull
         | Type::RouteSilent
         | Type::StepFailing
         | Type::StepMemoryFull

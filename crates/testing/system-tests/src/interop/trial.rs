@@ -25,7 +25,7 @@ pub enum Trial {
     Burst,
     /// Messages of 64 kB and of 1 MB arrive
     Large,
-    /// Messages of QoS 0, 1 and 2 keep their QoS
+    /// With `qos: keep`, messages of QoS 0, 1 and 2 keep their QoS
     Qos,
     /// The properties of MQTT 5 arrive
     Properties,

@@ -186,7 +186,7 @@ impl<'a> TrialRun<'a> {
         if let Some(program) = self.program {
             let mut routes = json!({ "main": {
                 "from": { "session": "from", "topics": filters, "qos": self.qos },
-                "bindings": { "out": { "session": "to" } },
+                "bindings": { "out": { "session": "to", "qos": "keep" } },
             } });
             edit(&mut routes);
             self.bridge = Some(TrialBridge::start(

@@ -120,7 +120,7 @@ pub async fn a_message_comes_back_unchanged_only_if_both_ends_ask_for_it<S: Syst
     let (mut receiving, mut subscriber) = way_back(
         program,
         &format!("{session}, trust_mqtt_header: true"),
-        "topic: '{header[mqtt-topic]}', headers: { mqtt-topic: '' }",
+        "topic: '{header[mqtt-topic]}', headers: { mqtt-topic: '', bridge-via: '' }",
     )
     .await;
 

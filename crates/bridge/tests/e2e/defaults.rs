@@ -1,0 +1,145 @@
+//! A file without any further setting loses nothing that the bridge could have kept (I43).
+
+use std::fmt::Display;
+use std::time::Duration;
+
+use bridge_testkit::{CutMode, Mosquitto, RawPublish, TestConfig};
+
+use crate::fixture::{
+    Bridge, Fixture, SHORT_DEFERRAL, TIMEOUT, assert_no_more, publish, subscriber,
+};
+
+fn at_most_once(topic: &str, payload: impl Display) -> RawPublish {
+    RawPublish::new(topic, payload.to_string()).qos(0)
+}
+
+#[tokio::test]
+async fn i43_a_refused_message_of_qos_0_is_a_dead_letter() {
+    let builder = Fixture::builder(|config| config.binding(SHORT_DEFERRAL));
+    let env = builder.start_denying().await;
+    // The last message has an answer, so the broker has read all before the publisher leaves.
+    let denied = (0..200).map(|n| at_most_once("denied/1", n));
+    env.publish(denied.chain([RawPublish::new("good/1", "x")]))
+        .await;
+    env.until("each has its verdict", |ledger| {
+        (ledger.delivered, ledger.dead_letters) == (1, 200)
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn i43_a_qos_in_the_file_wins() {
+    for (field, with_qos) in [
+        ("session: cloud", "session: cloud\n        qos: keep"),
+        ("session: cloud", "session: cloud\n        qos: 0"),
+        ("qos: 2", "qos: 0"),
+    ] {
+        let builder = Fixture::builder(|config| config).replace(field, with_qos);
+        let env = builder.to(Mosquitto::builder()).await;
+        let mut subscriber = env.subscriber().await;
+        env.publish([at_most_once("t", "x")]).await;
+        assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().qos, 0);
+    }
+}
+
+#[tokio::test]
+async fn i43_after_a_cut_the_newest_message_is_the_last_one_whatever_its_qos() {
+    let builder = Fixture::builder(|config| config).with_uplink();
+    let env = builder.ready_at("full").to(Mosquitto::builder()).await;
+    let mut subscriber = env.subscriber().await;
+    // The first answer tells the bridge that the line is fast.
+    env.publish([RawPublish::new("door", "first")]).await;
+    env.until("it is delivered", |ledger| ledger.delivered == 1)
+        .await;
+    env.uplink().stall_answers();
+    env.publish([RawPublish::new("door", "open")]).await;
+    env.publish([at_most_once("door", "closed")]).await;
+    subscriber.collect(3, TIMEOUT).await.unwrap();
+    env.uplink().cut(CutMode::Reset);
+    env.uplink().resume();
+    let repeated = subscriber.collect(2, TIMEOUT).await.unwrap();
+    let texts: Vec<_> = repeated.iter().map(RawPublish::text).collect();
+    assert_eq!(texts, ["open", "closed"]);
+}
+
+#[tokio::test]
+async fn i43_a_loop_between_two_bridges_ends_by_itself() {
+    // With a prefix, the topic is a new one in each round.
+    for binding in ["retain: keep", "add_prefix: again/"] {
+        let [east, west] = [Mosquitto::start().await, Mosquitto::start().await];
+        let mut subscriber = subscriber(west.port()).await;
+        let mut bridges = Vec::new();
+        for (from, to) in [(&east, &west), (&west, &east)] {
+            let config = TestConfig::between(from.url(), to.url()).binding(binding);
+            bridges.push(Bridge::start(&config).await);
+        }
+        publish(east.port(), [RawPublish::new("t", "x")]).await;
+        let reason = [("reason", "too_many_hops")];
+        bridges[0]
+            .until_metric("bridge_queue_dead_lettered_total", &reason, 1)
+            .await;
+        subscriber.recv(TIMEOUT).await.unwrap();
+        bridges[1].stop().await;
+        assert_no_more(west.port(), &mut subscriber).await;
+    }
+}
+
+#[tokio::test]
+async fn i43_bridges_with_the_same_names_in_a_chain_are_no_loop() {
+    let brokers = [
+        Mosquitto::start().await,
+        Mosquitto::start().await,
+        Mosquitto::start().await,
+    ];
+    let mut subscriber = subscriber(brokers[2].port()).await;
+    let mut bridges = Vec::new();
+    for [from, to] in brokers.array_windows() {
+        bridges.push(Bridge::start(&TestConfig::between(from.url(), to.url())).await);
+    }
+    publish(brokers[0].port(), [RawPublish::new("t", "x")]).await;
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().text(), "x");
+}
+
+#[tokio::test]
+async fn i43_the_largest_message_follows_from_the_memory_budget() {
+    let env = Fixture::to(Mosquitto::builder(), |config| {
+        config.top("limits: { memory: 1 GiB }")
+    })
+    .await;
+    let mut subscriber = env.subscriber().await;
+    let payload = vec![b'x'; 20 << 20];
+    env.publish([RawPublish::new("picture", payload.clone())])
+        .await;
+    let arrived = subscriber.recv(Duration::from_secs(60)).await.unwrap();
+    assert!(arrived.payload == payload, "the payload differs");
+}
+
+#[tokio::test]
+async fn i43_a_flood_of_failed_steps_neither_pushes_out_a_refusal_nor_holds_up_the_source() {
+    let builder = Fixture::builder(|config| {
+        config
+            .top("limits: { disk: 16 MiB }")
+            .route("steps: [{ filter: '(.temp | tonumber) > 80' }]")
+            .binding(SHORT_DEFERRAL)
+    });
+    let env = builder.start_denying().await;
+    let reading = |topic, size| {
+        let padding = "x".repeat(size);
+        RawPublish::new(topic, format!(r#"{{"temp": 90, "note": "{padding}"}}"#))
+    };
+    let picture = || RawPublish::new("good/camera", vec![0xff; 50_000]);
+    env.publish((0..300).map(|_| picture())).await;
+    env.until("the dead letters are full", |it| it.dropped > 0)
+        .await;
+    env.publish((0..20).map(|_| reading("denied/1", 10_000)))
+        .await;
+    env.publish((0..50).map(|_| picture())).await;
+    env.publish([reading("good/1", 0)]).await;
+    env.until("all have ended", |it| {
+        it.delivered == 1 && it.dead_letters + it.dropped == 370
+    })
+    .await;
+    let list = env.json("dead-letters list --reason not_authorized").await;
+    assert_eq!(list["dead_letters"].as_array().unwrap().len(), 20);
+    env.until_status("has no room for more dead letters").await;
+}

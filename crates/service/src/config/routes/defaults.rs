@@ -1,0 +1,78 @@
+//! The defaults of a binding that depend on its route, its session or the store.
+
+use std::collections::BTreeMap;
+use std::num::NonZeroU16;
+
+use bridge_core::{Name, QoS};
+use bridge_runtime::{BindingSpec, LOOP_PROPERTY};
+use bridge_transport::{Protocol, SessionConfig};
+use bridge_transport_kit::ConfiguredSession;
+
+use super::PendingRoute;
+
+/// The bytes of a queue in a database. The bridge cannot see the disk of the database, and a full disk would
+/// stop the leases and the deliveries too.
+const DATABASE_BYTES: u64 = 1 << 30;
+
+pub(super) fn apply(
+    route: &mut PendingRoute<'_>,
+    sessions: &BTreeMap<Name, ConfiguredSession>,
+    has_shared_store: bool,
+) {
+    let spec = &mut route.spec;
+    let asks_for_qos_0 = spec
+        .subscriptions
+        .iter()
+        .all(|it| it.qos == QoS::AtMostOnce);
+    for (binding, section) in spec.bindings.iter_mut().zip(&route.bindings) {
+        if asks_for_qos_0 && !section.has("qos") {
+            binding.envelope.raises_qos_0 = false;
+        }
+        if has_shared_store {
+            limit_bytes(binding);
+        }
+        let Some(session) = sessions.get(&binding.sink) else {
+            continue;
+        };
+        if !section.has("max_in_flight") {
+            binding.max_in_flight = max_in_flight(binding, session);
+        }
+        binding.envelope.marks_loops = marks_loops(binding, session);
+    }
+}
+
+/// Deferred messages and dead letters get the room of the queue, because a broker can refuse a whole backlog.
+fn limit_bytes(binding: &mut BindingSpec) {
+    if binding.queue.max_bytes == u64::MAX {
+        binding.queue.max_bytes = DATABASE_BYTES;
+    }
+    for bytes in [
+        &mut binding.deferral.max_bytes,
+        &mut binding.dead_letters.max_bytes,
+    ] {
+        if *bytes == u64::MAX {
+            *bytes = binding.queue.max_bytes.max(DATABASE_BYTES);
+        }
+    }
+}
+
+fn max_in_flight(binding: &BindingSpec, session: &ConfiguredSession) -> NonZeroU16 {
+    // The next batch is collected while one is sent.
+    let batch = binding.envelope.batch;
+    let batches = batch.and_then(|it| NonZeroU16::new(it.max_messages.saturating_mul(2)));
+    session
+        .default_window
+        .max(batches.unwrap_or(NonZeroU16::MIN))
+}
+
+/// A mark needs user properties, which MQTT 5 and bundles have. With `max_hops` or a header of that name,
+/// the file has decided.
+fn marks_loops(binding: &BindingSpec, session: &ConfiguredSession) -> bool {
+    let Some(mqtt) = session.session.downcast_ref::<SessionConfig>() else {
+        return false;
+    };
+    let mut headers = binding.envelope.headers.iter();
+    let is_declared = binding.max_hops.is_some()
+        || headers.any(|(name, _)| name.eq_ignore_ascii_case(LOOP_PROPERTY));
+    !is_declared && (mqtt.protocol == Protocol::V5 || binding.bundling().is_some())
+}
