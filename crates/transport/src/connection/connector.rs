@@ -388,13 +388,13 @@ impl ConnectContext {
 
     /// Completes when the planned change of `failover` is due, and its broker can be reached. Returns that broker.
     async fn change_due(&self, failover: &mut Failover, states: &[BrokerState]) -> usize {
-        while let Some(change) = failover.planned_change(self.role.publishes())
+        while let Some(change) = failover.planned_change()
             && let Some(state) = states.get(change.to)
         {
             sleep(change.due.saturating_sub(self.clock.monotonic())).await;
             let has_messages = failover.note_received(self.counters.received_live.get());
-            let stays_at_first = failover.at() == 0 && (has_messages || self.role.publishes());
-            if !stays_at_first {
+            let stays = has_messages && failover.needs_silence(self.role.publishes());
+            if !stays {
                 match self.reach(change.to, state).await {
                     Ok(()) => return change.to,
                     Err(disconnect_reason) => debug!(

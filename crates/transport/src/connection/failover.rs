@@ -6,6 +6,8 @@
 //! - At another broker, it returns to the first one.
 //! - If the first one is silent, it goes back to the broker that it has left. The publishers may have
 //!   changed their broker too, and stayed there.
+//! - A connection that also publishes leaves only a silent broker. The devices that send to it are most likely
+//!   those that wait for its messages.
 //!
 //! Each stay that brings no message makes the time until the next stay at that broker four times as long.
 
@@ -134,16 +136,15 @@ impl Failover {
         all
     }
 
-    /// The next change away from a broker that works, if there is one. A connection that `publishes` stays
-    /// at the first broker, because the subscribers of its messages are expected there.
-    pub(crate) fn planned_change(&self, publishes: bool) -> Option<BrokerChange> {
+    /// The next change away from a broker that works, if there is one.
+    pub(crate) fn planned_change(&self) -> Option<BrokerChange> {
         let stay = |empty_stays| SHORTEST_STAY * 4_u32.pow(empty_stays);
         let (to, wait) = match self.fail_back {
             FailBack::After(wait) if self.at > 0 => (0, wait),
             FailBack::Following { .. } if self.at > 0 => {
                 (0, stay(self.empty_at_first.min(MAX_BACKOFF_STEPS)))
             }
-            FailBack::Following { is_kept } if !publishes => {
+            FailBack::Following { is_kept } => {
                 // An ephemeral session misses the messages of the first broker during each stay.
                 let most = if is_kept { MAX_EMPTY_STAYS } else { 1 };
                 if self.empty_at_other >= most {
@@ -155,6 +156,11 @@ impl Failover {
         };
         let due = self.waits_since?.saturating_add(wait);
         Some(BrokerChange { due, to })
+    }
+
+    /// Whether the planned change has to wait until the current broker is silent.
+    pub(crate) const fn needs_silence(&self, publishes: bool) -> bool {
+        matches!(self.fail_back, FailBack::Following { .. }) && (self.at == 0 || publishes)
     }
 
     /// Begins the wait for the planned change again.
@@ -209,7 +215,7 @@ mod tests {
     fn one_broker_alone_is_a_whole_round() {
         let mut failover = Failover::new(1, FailBack::Following { is_kept: true });
         failover.connected(MINUTE);
-        assert_eq!(failover.planned_change(false), None);
+        assert_eq!(failover.planned_change(), None);
         assert!(failover.next());
         assert_eq!(failover.at(), 0);
     }
@@ -217,7 +223,7 @@ mod tests {
     #[test]
     fn the_first_is_looked_for_again_when_asked_to() {
         let mut failover = Failover::new(2, FailBack::After(MINUTE));
-        let due = |failover: &Failover| Some(failover.planned_change(false)?.due);
+        let due = |failover: &Failover| Some(failover.planned_change()?.due);
         failover.connected(MINUTE);
         assert_eq!(due(&failover), None, "it is the first");
         failover.next();
@@ -232,12 +238,12 @@ mod tests {
     }
 
     /// The seconds of the first stays after a failover, if only the broker `busy` has messages.
-    fn stays(fail_back: FailBack, publishes: bool, busy: Option<usize>) -> Vec<u64> {
+    fn stays(fail_back: FailBack, busy: Option<usize>) -> Vec<u64> {
         let (mut failover, mut stays) = (Failover::new(2, fail_back), Vec::new());
         failover.next();
         for received in 1..=12 {
             failover.connected(Duration::ZERO);
-            let Some(change) = failover.planned_change(publishes) else {
+            let Some(change) = failover.planned_change() else {
                 break;
             };
             if busy == Some(failover.at()) {
@@ -251,27 +257,21 @@ mod tests {
 
     #[test]
     fn a_destination_stays_with_a_broker_that_works() {
-        assert_eq!(stays(FailBack::Never, true, None), [0_u64; 0]);
+        assert_eq!(stays(FailBack::Never, None), [0_u64; 0]);
     }
 
     #[test]
     fn i43_a_source_spends_its_time_at_the_broker_that_has_the_messages() {
         for is_kept in [true, false] {
-            let found = stays(FailBack::Following { is_kept }, false, Some(1));
+            let found = stays(FailBack::Following { is_kept }, Some(1));
             assert_eq!(found, [5, 5, 20, 5, 80, 5, 320, 5, 320, 5, 320, 5]);
         }
     }
 
     #[test]
     fn a_source_without_messages_ends_at_the_first_broker() {
-        let stays = |is_kept| stays(FailBack::Following { is_kept }, false, None);
+        let stays = |is_kept| stays(FailBack::Following { is_kept }, None);
         assert_eq!(stays(true), [5, 20, 20, 80, 80, 320, 320, 1_280, 320]);
         assert_eq!(stays(false), [5]);
-    }
-
-    #[test]
-    fn a_connection_that_also_publishes_returns_once() {
-        let following = FailBack::Following { is_kept: true };
-        assert_eq!(stays(following, true, Some(1)), [5]);
     }
 }

@@ -6,7 +6,9 @@ use bridge_core::Sink;
 use bridge_testkit::{Behaviour, Proxy, RawConnAck, RawPacket, RawPublish, wait_until};
 use bridge_transport::Brokers;
 
-use crate::common::{DEADLINE, next, reader, session, subscribed, take, tcp, up, within, writer};
+use crate::common::{
+    DEADLINE, both, next, reader, session, subscribed, take, tcp, up, within, writer,
+};
 use crate::connectivity::{deliver, message};
 use crate::world::{accepting, behaving};
 
@@ -131,4 +133,31 @@ async fn i43_a_source_returns_to_its_first_broker_when_the_messages_of_the_secon
             .any(|it| matches!(it, (0, RawPacket::Ack(_))))
     );
     assert_eq!(reader.stats().connection_losses, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn i43_a_connection_that_also_publishes_leaves_only_a_silent_broker() {
+    let (first, second) = (accepting(), accepting());
+    let mut line = Proxy::start(first.port()).await;
+    line.refuse().await;
+    let brokers = Brokers {
+        first: tcp(line.port()),
+        rest: vec![tcp(second.port())],
+        fail_back: None,
+    };
+    let (reader, _writer) = both(session(brokers, "r")).await;
+    line.accept().await;
+    for id in 1..=60 {
+        let message = RawPublish::new("in", "1").qos(1).id(id);
+        second
+            .send_packet_to_all(&RawPacket::Publish(message))
+            .await;
+        take(&reader).await;
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+    assert_eq!(first.connects().len(), 0, "the devices are at the second");
+    wait_until("it has looked at the first, and is back", DEADLINE, || {
+        (first.connects().len(), second.connects().len()) == (1, 2)
+    })
+    .await;
 }
