@@ -310,8 +310,9 @@ sessions:
     # 100ms if the broker is on this machine and the destination is away.
     # max_sync_delay: 1s
 
-    # The topic on which a source retains the number of messages that it has dropped. If this number rises, the bridge
-    # reports a condition.
+    # The topic on which the broker retains the number of messages that it has dropped, or off. If this number rises
+    # while the bridge is away or has a backlog, the bridge reports a condition. Without a preset, the bridge reads
+    # the topic below by default, if the broker allows it.
     # drop_counter: $SYS/broker/publish/messages/dropped
 
     # The largest packet that the bridge accepts from the broker. The default is 1/32 of the memory budget, and at least

@@ -181,6 +181,17 @@ groups:
           summary: "Session {{ $labels.session }} of {{ $labels.instance }} has lost messages before the bridge could take them"
           runbook: alerts.md#bridgemessageslostatsource
 
+      - alert: BridgeMessagesLostAtDestination
+        expr: >-
+          bridge_session_destination_dropped_total > 0 unless (
+            bridge_session_destination_dropped_total == last_over_time(bridge_session_destination_dropped_total[1h] offset 1h)
+            and on (job, instance) changes(process_start_time_seconds[2h]) == 0
+          )
+        labels: { severity: ticket }
+        annotations:
+          summary: "Destination {{ $labels.session }} of {{ $labels.instance }} has dropped messages during a backlog"
+          runbook: alerts.md#bridgemessageslostatdestination
+
       - alert: BridgeClientIdTaken
         # `increase` is an estimate: it can be a little more than 2 after two events.
         expr: >-

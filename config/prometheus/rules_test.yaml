@@ -375,6 +375,22 @@ tests:
               summary: "a:9090 drops messages: unrouted"
               runbook: alerts.md#bridgemessagesdropped
 
+  - name: BridgeMessagesLostAtDestination
+    interval: 1m
+    input_series:
+      - { series: 'process_start_time_seconds{job="bridge", instance="a:9090"}', values: 100x200 }
+      - { series: 'bridge_session_destination_dropped_total{job="bridge", instance="a:9090", session="cloud", role="writer"}', values: 0x69 861x130 }
+    alert_rule_test:
+      - { alertname: BridgeMessagesLostAtDestination, eval_time: 69m30s }
+      - alertname: BridgeMessagesLostAtDestination
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: { severity: ticket, job: bridge, instance: "a:9090", session: cloud, role: writer }
+            exp_annotations:
+              summary: Destination cloud of a:9090 has dropped messages during a backlog
+              runbook: alerts.md#bridgemessageslostatdestination
+      - { alertname: BridgeMessagesLostAtDestination, eval_time: 140m }
+
   - name: BridgeMessagesLostAtSource
     interval: 1m
     input_series:

@@ -169,6 +169,7 @@ impl Observer {
                 let cause = "the broker grants the subscriptions with a lower QoS";
                 found.extend(symptoms::lowered_qos(&applied.config, session, cause));
             }
+            found.extend(symptoms::destination_loss(session, &stats));
             found.extend(symptoms::takeovers(session, &stats));
             found.extend(symptoms::unexplained_closes(session, &stats));
         }

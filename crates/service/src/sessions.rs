@@ -150,7 +150,14 @@ impl Sessions {
                 let is_ephemeral = identity.is_some_and(|it| it.mode == crate::Mode::Ephemeral);
                 let shared = permit.clone().filter(|_| !is_ephemeral);
                 let writer = reader.and_then(|reader| reader.writer(shared));
-                let writer = writer.or_else(|| session.start_writer(&usage, clock.clone(), permit));
+                let writer = writer.or_else(|| {
+                    session.start_writer_with_state(
+                        &usage,
+                        clock.clone(),
+                        permit,
+                        self.state.clone(),
+                    )
+                });
                 self.writers
                     .extend(writer.map(|writer| (name.clone(), writer)));
             }

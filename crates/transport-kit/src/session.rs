@@ -59,6 +59,18 @@ pub trait Session: Any + Send + Sync + fmt::Debug {
         permit: Option<Arc<dyn Permit>>,
     ) -> Option<Arc<dyn SessionWriter>>;
 
+    /// Like [`Self::start_writer`], for a writer that keeps documents in `state`. The service calls this one.
+    fn start_writer_with_state(
+        &self,
+        usage: &SessionUse,
+        clock: Arc<dyn Clock>,
+        permit: Option<Arc<dyn Permit>>,
+        state: Arc<dyn StateStore>,
+    ) -> Option<Arc<dyn SessionWriter>> {
+        drop(state);
+        self.start_writer(usage, clock, permit)
+    }
+
     /// Tests whether the session can connect and read, without disturbing a running bridge. The
     /// messages in `tests` are sent only with [`ProbeOptions::publish`].
     fn probe<'a>(

@@ -34,8 +34,11 @@ pub struct SessionStats {
     pub deleted_unread: u64,
     /// Times that the server deleted unread messages, without showing whether they were for the bridge.
     pub possible_gaps: u64,
-    /// Messages that the broker has dropped by its own count, for any of its clients.
+    /// Messages that a source has dropped by its own count while the bridge was away or behind, for any of its
+    /// clients.
     pub broker_dropped: u64,
+    /// The same for a destination, while the bridge has sent a backlog.
+    pub destination_dropped: u64,
     /// Connections that were ended because a PUBLISH was not answered in time.
     pub answer_timeouts: u64,
     /// Messages with an invalid topic; acknowledged and dropped.

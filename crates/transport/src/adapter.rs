@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use bridge_core::{BoxFuture, Clock, Outgoing, Permit, Source as _, SourceState};
+use bridge_core::{
+    BoxFuture, Clock, MemoryState, Outgoing, Permit, Source as _, SourceState, StateStore,
+};
 use bridge_net::credentials::CredentialStore;
 use bridge_transport_kit::{
     DesiredSubscriptions, ProbeOptions, ProbeReport, Roles, Session, SessionInfo, SessionReader,
@@ -123,8 +125,23 @@ impl Session for SessionConfig {
         clock: Arc<dyn Clock>,
         permit: Option<Arc<dyn Permit>>,
     ) -> Option<Arc<dyn SessionWriter>> {
+        self.start_writer_with_state(usage, clock, permit, Arc::new(MemoryState::default()))
+    }
+
+    fn start_writer_with_state(
+        &self,
+        usage: &SessionUse,
+        clock: Arc<dyn Clock>,
+        permit: Option<Arc<dyn Permit>>,
+        state: Arc<dyn StateStore>,
+    ) -> Option<Arc<dyn SessionWriter>> {
         if self.connections > 1 {
-            return Some(Arc::new(WriterPool::start(self, &clock, permit.as_ref())));
+            return Some(Arc::new(WriterPool::start(
+                self,
+                &clock,
+                permit.as_ref(),
+                &state,
+            )));
         }
         let mut config = self.clone();
         config.exchanges.clone_from(&usage.exchanges);
@@ -134,10 +151,8 @@ impl Session for SessionConfig {
         } else {
             WriterIdentity::ClientId
         };
-        Some(Arc::new(match permit {
-            Some(permit) => MqttWriter::start_with_permit(config, identity, clock, permit),
-            None => MqttWriter::start(config, identity, clock),
-        }))
+        let writer = MqttWriter::start_with_state(config, identity, clock, permit, state);
+        Some(Arc::new(writer))
     }
 
     fn probe<'a>(

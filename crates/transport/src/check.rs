@@ -27,8 +27,6 @@ const EXPECTED_WITHIN: Duration = Duration::from_secs(3);
 const OPTIONAL_WITHIN: Duration = Duration::from_millis(500);
 /// With a shorter round trip, the CPU or the disk usually limits a backlog before the window does.
 const LONG_LINE: Duration = Duration::from_millis(10);
-/// Where some brokers count the messages that they have dropped.
-const DROP_COUNTER: &str = "$SYS/broker/publish/messages/dropped";
 const QUEUE_ADVICE: &str = "a broker does not say how many messages it keeps for a client that is away or slow (in \
                             Mosquitto: `max_queued_messages`, 1000 by default); see \"Prepare your broker\" in the book";
 
@@ -329,20 +327,18 @@ impl BrokerProbe<'_> {
         client.disconnect().await;
     }
 
+    /// Only a declared counter has to work.
     async fn test_drop_counter(&mut self) {
-        let declared = self.config.drop_counter.as_ref().map(ToString::to_string);
-        let name = declared.as_deref().unwrap_or(DROP_COUNTER);
-        let is_useful = self.usage.roles.source && self.config.preset.is_none();
-        let counter = subscription(name, QoS::AtMostOnce).zip(Topic::parse(name).ok());
-        let Some((asked, topic)) = counter.filter(|_| is_useful || declared.is_some()) else {
+        let Some(counter) = self.config.drop_counter.clone().filter(|it| it.is_declared) else {
             return;
         };
-        let within = declared
-            .as_ref()
-            .map_or(OPTIONAL_WITHIN, |_| EXPECTED_WITHIN);
-        let mut client = ProbeClient::watching(self.test_config(), &topic);
+        let name = counter.topic.as_str();
+        let Some(asked) = subscription(name, QoS::AtMostOnce) else {
+            return;
+        };
+        let mut client = ProbeClient::watching(self.test_config(), &counter.topic);
         let is_readable = client.subscribe(&asked).await.is_ok()
-            && client.receive(within).await.is_some_and(|it| {
+            && client.receive(EXPECTED_WITHIN).await.is_some_and(|it| {
                 it.retain
                     && String::from_utf8_lossy(&it.payload)
                         .trim()
@@ -350,17 +346,12 @@ impl BrokerProbe<'_> {
                         .is_ok()
             });
         client.disconnect().await;
-        self.report.findings.extend(match (&declared, is_readable) {
-            (None, true) => Some(note(
-                "the broker counts the messages that it drops, so the bridge can report a loss",
-                &[&format!("drop_counter: {name}")],
-            )),
-            (Some(_), false) => Some(problem(
-                format!("no retained number arrives on `{name}`; let this login read it, or remove `drop_counter`"),
-                &[],
-            )),
-            _ => None,
-        });
+        if !is_readable {
+            let text = format!(
+                "no retained number arrives on `{name}`; let this login read it, or remove `drop_counter`"
+            );
+            self.report.findings.push(problem(text, &[]));
+        }
     }
 
     /// Some brokers keep only a session that has subscriptions, and some keep it and do not say so.

@@ -75,7 +75,7 @@ pub struct SessionConfig {
     /// See [`SourceWindow::max_sync_delay`](bridge_core::SourceWindow::max_sync_delay); `None` for its default.
     pub max_sync_delay: Option<Duration>,
     /// The topic on which the broker retains the number of messages that it has dropped, if any.
-    pub drop_counter: Option<Topic>,
+    pub drop_counter: Option<DropCounterTopic>,
     /// The largest packet in bytes that the session accepts.
     pub max_packet_size: u32,
     /// What happens to larger messages on a session that receives.
@@ -250,6 +250,25 @@ pub enum RetainUnavailable {
     Refuse,
     /// The message is sent without the retain flag, and counted.
     Strip,
+}
+
+/// The topic on which a broker retains the number of messages that it has dropped.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DropCounterTopic {
+    /// The topic.
+    pub topic: Topic,
+    /// Whether the user has named it. A refusal is then a warning, and the session keeps asking.
+    pub is_declared: bool,
+}
+
+impl DropCounterTopic {
+    /// The counter of Mosquitto, which a session reads if its broker allows that.
+    pub fn usual() -> Option<Self> {
+        Some(Self {
+            topic: Topic::parse("$SYS/broker/publish/messages/dropped").ok()?,
+            is_declared: false,
+        })
+    }
 }
 
 /// A topic on which a session publishes whether it is connected: a retained birth message on each

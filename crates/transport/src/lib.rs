@@ -53,6 +53,7 @@ mod check;
 mod config;
 mod connection;
 mod dial;
+mod drop_counter;
 mod link;
 mod publish;
 mod receive;
@@ -65,10 +66,10 @@ mod stats;
 pub use bridge_mqtt::{PORTABLE_CLIENT_ID, Protocol, UnsupportedFeature};
 pub use bridge_transport_kit::{BrokerLimits, DesiredSubscriptions, SessionState, SessionStats};
 pub use config::{
-    Address, BrokerAddress, Brokers, ClientCertificate, DeclaredWindow, Dialer, Duplex, Endpoint,
-    HttpProxy, MqttLogin, Network, Oversized, Password, Preset, QosUnavailable, RetainUnavailable,
-    Secret, SecretForm, SessionConfig, SessionKind, SessionLimits, StatusTopic, Tls, TlsVersion,
-    Trust, WebSocket,
+    Address, BrokerAddress, Brokers, ClientCertificate, DeclaredWindow, Dialer, DropCounterTopic,
+    Duplex, Endpoint, HttpProxy, MqttLogin, Network, Oversized, Password, Preset, QosUnavailable,
+    RetainUnavailable, Secret, SecretForm, SessionConfig, SessionKind, SessionLimits, StatusTopic,
+    Tls, TlsVersion, Trust, WebSocket,
 };
 pub use publish::{MqttWriter, WriterIdentity};
 pub use receive::{DowngradedSubscription, MqttReader, ReaderTuning, RefusedSubscription};

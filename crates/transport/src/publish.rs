@@ -21,8 +21,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, BoxFuture, Clock, LinkState, Outage, Permit, Publication, QoS, Quantity,
-    ReconnectOutcome, Sink,
+    BindingKey, BoxFuture, Clock, LinkState, MemoryState, Outage, Permit, Publication, QoS,
+    Quantity, ReconnectOutcome, Sink, StateStore,
 };
 use bridge_mqtt::{AckTicket, ConnectionParams, Publish};
 use parking_lot::{Mutex, MutexGuard};
@@ -31,6 +31,7 @@ use tokio::sync::{Notify, OwnedSemaphorePermit};
 use tokio::time::{sleep, timeout};
 
 use crate::connection::{MessageHandler, SharedClient};
+use crate::drop_counter::DropCounter;
 use crate::link::LinkWatch;
 use crate::retained::echoes::{SessionRecords, TwoWayTopics};
 use crate::role::{ConnectionRole, WriterGuard};
@@ -79,6 +80,7 @@ pub(crate) struct WriterShared {
     pub(crate) config: Arc<SessionConfig>,
     pub(crate) counters: Arc<Counters>,
     pub(crate) line: Arc<SharedClient>,
+    pub(crate) drops: DropCounter,
     link: LinkWatch,
     state_loss: Mutex<StateLossDetector>,
     /// The resumed session has subscriptions of an earlier use, so the next one has to be new.
@@ -92,7 +94,13 @@ pub(crate) struct WriterShared {
 impl MqttWriter {
     /// Starts connecting. Must be called within a tokio runtime.
     pub fn start(config: SessionConfig, identity: WriterIdentity, clock: Arc<dyn Clock>) -> Self {
-        Self::begin(config, identity, clock, None, Vec::new())
+        Self::start_with_state(
+            config,
+            identity,
+            clock,
+            None,
+            Arc::new(MemoryState::default()),
+        )
     }
 
     /// Like [`MqttWriter::start`], for a session that only connects while `permit` permits it.
@@ -103,7 +111,19 @@ impl MqttWriter {
         clock: Arc<dyn Clock>,
         permit: Arc<dyn Permit>,
     ) -> Self {
-        Self::begin(config, identity, clock, Some(permit), Vec::new())
+        let state = Arc::new(MemoryState::default());
+        Self::start_with_state(config, identity, clock, Some(permit), state)
+    }
+
+    /// Like the other ways to start, but the writer records in `state` whether the broker shows its drop counter.
+    pub fn start_with_state(
+        config: SessionConfig,
+        identity: WriterIdentity,
+        clock: Arc<dyn Clock>,
+        permit: Option<Arc<dyn Permit>>,
+        state: Arc<dyn StateStore>,
+    ) -> Self {
+        Self::begin(config, identity, clock, permit, state, Vec::new())
     }
 
     /// The writer is connected only while all writers of `depends_on` are.
@@ -112,6 +132,7 @@ impl MqttWriter {
         identity: WriterIdentity,
         clock: Arc<dyn Clock>,
         permit: Option<Arc<dyn Permit>>,
+        state: Arc<dyn StateStore>,
         depends_on: Vec<Arc<WriterShared>>,
     ) -> Self {
         let config = Arc::new(config);
@@ -142,7 +163,8 @@ impl MqttWriter {
             clock: Arc::clone(&clock),
         };
         let two_way = TwoWayTopics::new(records, String::new(), false);
-        let shared = WriterShared::new(config, counters, line, role.clone(), two_way);
+        let drops = DropCounter::new(&config, &line, &counters, &clock, state, false);
+        let shared = WriterShared::new(config, counters, line, role.clone(), two_way, drops);
         let side = DependentRole::new(WriterRole(Arc::clone(&shared)), depends_on);
         let task = SessionTask::spawn(shared.config.name.clone(), role, clock, |cancel| {
             session.run(side, cancel)
@@ -176,7 +198,10 @@ impl Sink for MqttWriter {
         let now = self.shared.line.now();
         Box::pin(async move {
             match self.shared.publish_handle() {
-                Some(publish_handle) => publish_handle.send(&self.shared, run, now).await,
+                Some(publish_handle) => {
+                    publish_handle.send(&self.shared, run, now).await;
+                    self.shared.note_window(&publish_handle);
+                }
                 None => link_down(run.into_iter().map(|publication| publication.reply)),
             }
         })
@@ -258,6 +283,7 @@ impl WriterShared {
         line: Arc<SharedClient>,
         role: ConnectionRole,
         two_way: TwoWayTopics,
+        drops: DropCounter,
     ) -> Arc<Self> {
         let is_persistent = config.kind != SessionKind::Ephemeral;
         let brokers = config.brokers.iter().count();
@@ -269,6 +295,7 @@ impl WriterShared {
             config,
             counters,
             line,
+            drops,
             link: LinkWatch::new(LinkState::Down),
             two_way: Arc::new(Mutex::new(two_way)),
             publish_handle: Mutex::default(),
@@ -298,6 +325,14 @@ impl WriterShared {
             window
         };
         timeout(PAUSE_TIMEOUT, paused).await.ok().flatten()
+    }
+
+    /// Tells the drop counter if the next message would have to wait.
+    fn note_window(&self, publish_handle: &PublishHandle) {
+        let room = publish_handle.room(&self.line);
+        if room.entries == 0 || room.bytes == 0 {
+            self.drops.note_full_window();
+        }
     }
 
     fn state_loss(&self) -> MutexGuard<'_, StateLossDetector> {
@@ -345,6 +380,10 @@ impl SessionRole for WriterRole {
             shared: Arc::clone(&self.0),
             resumed: false,
         }
+    }
+
+    fn drop_counter(&self) -> &DropCounter {
+        &self.0.drops
     }
 
     async fn work(&self, broker: ConnectedBroker<'_>) -> CloseReason {
@@ -425,8 +464,14 @@ impl MessageHandler for WriterHandler {
     }
 
     /// Counts an unexpected message: the session has no subscriptions here.
-    fn message(&mut self, _: Publish, _: Option<AckTicket>) {
+    fn message(&mut self, publish: Publish, _: Option<AckTicket>) {
         let shared = &self.shared;
+        if publish
+            .content
+            .is_ok_and(|it| shared.drops.take(&it, Vec::new))
+        {
+            return;
+        }
         shared.counters.odd_packets.add(1);
         if self.resumed && shared.config.kind != SessionKind::Ephemeral {
             shared.has_subscriptions.store(true, Ordering::Relaxed);

@@ -12,7 +12,6 @@ mod ack;
 mod deletion;
 mod discards;
 mod drain;
-mod drop_counter;
 mod inbox;
 mod receiving;
 mod role;
@@ -38,6 +37,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::connection::SharedClient;
 use crate::dial::gate::WriterPermit;
+use crate::drop_counter::DropCounter;
 use crate::publish::{WriterRole, WriterShared};
 use crate::retained::echoes::{SessionRecords, TwoWayTopics};
 use crate::retained::values_file;
@@ -51,7 +51,6 @@ use crate::{MqttWriter, SessionConfig, SessionStats};
 use ack::AckSender;
 use deletion::SessionDeletion;
 use discards::DiscardQueue;
-use drop_counter::DropCounter;
 use inbox::Inbox;
 use receiving::Reception;
 use role::ReaderRole;
@@ -192,14 +191,14 @@ impl MqttReader {
         };
         let two_way = TwoWayTopics::new(records, config.client_id.clone(), is_exclusive);
         let acks = Arc::new(AckSender::new(Arc::clone(&line), Arc::clone(&counters)));
-        let session = WriterShared::new(config, counters, line, role.clone(), two_way);
+        let drops = DropCounter::new(&config, &line, &counters, &clock, state.own.clone(), true);
+        let session = WriterShared::new(config, counters, line, role.clone(), two_way, drops);
         let subscriptions =
             SubscriberShell::new(wanted, tuning.resubscribe, acks.clone(), session.clone());
         let subscriptions = Arc::new(subscriptions);
         let reception = Arc::new(Reception {
             inbox: Inbox::new(INBOX_MAX_QOS0, INBOX_MAX_BYTES),
             discards: DiscardQueue::default(),
-            drop_counter: DropCounter::new(&session, subscriptions.clone(), state.own.clone()),
             clock: Arc::clone(&clock),
             closed: CancellationToken::new(),
             is_kept: session.config.kind.expiry_seconds().is_some(),
@@ -437,7 +436,12 @@ impl FlowControl for MqttReader {
     fn window(&self) -> SourceWindow {
         let open = self.acks.line.unacknowledged();
         let in_use = open.end.saturating_sub(open.start);
-        self.session.config.window(in_use)
+        let window = self.session.config.window(in_use);
+        // Messages that wait for a sync take at most half of the window.
+        if in_use * 4 >= window.messages * 3 {
+            self.session.drops.note_source_backlog();
+        }
+        window
     }
 }
 

@@ -19,7 +19,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
 use std::time::Duration;
 
-use bridge_core::{Clock, ConnectionLimits, Permit, ReasonCode, SessionExchanges};
+use bridge_core::{Clock, ConnectionLimits, Permit, ReasonCode, SessionExchanges, TopicFilter};
 use bridge_mqtt::ConnAck;
 use bridge_net::credentials::Credentials;
 use futures_util::StreamExt as _;
@@ -38,6 +38,7 @@ use crate::connection::{
     WITH_WILL,
 };
 use crate::dial::gate::PermitGate;
+use crate::drop_counter::DropCounter;
 use crate::stats::Counters;
 use crate::{Endpoint, SessionConfig};
 
@@ -46,6 +47,8 @@ const IN_FLIGHT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The same limit for a session that is being closed. Its bindings have waited before, and during a
 /// stop no source is read.
 const IN_FLIGHT_TIMEOUT_AT_CLOSE: Duration = Duration::from_secs(2);
+/// How long a new connection waits for the trial of the drop counter (I36).
+const TRIAL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The differences between a side that receives and a side that publishes.
 pub(crate) trait SessionRole: Send + Sync {
@@ -58,6 +61,19 @@ pub(crate) trait SessionRole: Send + Sync {
 
     /// Creates the receiver for the next connection.
     fn receive(&self) -> Self::Receive;
+
+    /// The reader of the broker's drop counter.
+    fn drop_counter(&self) -> &DropCounter;
+
+    /// Completes when the broker has answered the subscriptions that follow this call.
+    fn subscribed(&self) -> impl Future<Output = ()> + Send {
+        async {}
+    }
+
+    /// The topic filters of the routes.
+    fn filters(&self) -> Vec<TopicFilter> {
+        Vec::new()
+    }
 
     /// Completes when the session must not connect again.
     fn finished(&self, cancel: &CancellationToken) -> impl Future<Output = ()> + Send {
@@ -332,7 +348,8 @@ impl MqttSession {
         }
         let pass = connector.pass().clone();
         let status = lifecycle.status();
-        let endpoint = connector.endpoint().to_string();
+        let address = connector.endpoint().clone();
+        let endpoint = address.to_string();
         let window_permits = Arc::clone(connection.window_permits());
         let broker = ConnectedBroker {
             endpoint: &endpoint,
@@ -352,7 +369,7 @@ impl MqttSession {
                 status.await_birth_ack(config, birth).await;
                 born.store(true, Ordering::Relaxed);
             }
-            side.work(broker).await
+            work(side, &address, broker).await
         };
         let reporting = async {
             if let Some(status) = status {
@@ -460,6 +477,15 @@ impl MqttSession {
         disconnect_reason: &DisconnectReason,
         mut facts: CloseFacts,
     ) -> Duration {
+        if side.drop_counter().connection_ended(disconnect_reason) {
+            // Go on as if the session had closed the connection itself.
+            let (reason, facts) = (DisconnectReason::Closed, CloseFacts::default());
+            self.connector.ended(&reason, CloseCause::Stated, false);
+            self.last_broker = Some(broker.clone());
+            return self
+                .lifecycle
+                .ended(broker, &reason, CloseCause::Stated, &facts);
+        }
         let stepped_down = matches!(disconnect_reason, DisconnectReason::SteppedDown);
         if stepped_down {
             side.forget();
@@ -482,6 +508,29 @@ impl MqttSession {
         let ours = !cause.is_collision() && !stepped_down;
         self.last_broker = ours.then(|| broker.clone());
         delay
+    }
+}
+
+/// Lets `side` use the connection to `address`, and reads the drop counter meanwhile.
+async fn work(
+    side: &impl SessionRole,
+    address: &Endpoint,
+    broker: ConnectedBroker<'_>,
+) -> CloseReason {
+    let tried = CancellationToken::new();
+    let trial = tried.clone().drop_guard();
+    let counting = side
+        .drop_counter()
+        .watch(address, trial, side.subscribed(), || side.filters());
+    let working = async {
+        // A broker that is slow to answer must not delay the messages for long.
+        let _ = timeout(TRIAL_TIMEOUT, tried.cancelled()).await;
+        side.work(broker).await
+    };
+    tokio::select! {
+        biased;
+        never = Box::pin(counting) => never,
+        close_reason = working => close_reason,
     }
 }
 

@@ -11,7 +11,7 @@ mod usage;
 use std::num::NonZeroU16;
 use std::time::Duration;
 
-use bridge_config::types::{duration, size};
+use bridge_config::types::{duration, or_off, size};
 use bridge_config::{Cursor, Schema};
 use bridge_core::{Envelope, Name, Topic, TopicFilter};
 use bridge_mqtt::Protocol;
@@ -31,8 +31,8 @@ use self::identity::{IdentitySection, whole_seconds};
 use self::login::LoginSection;
 use self::usage::{CheckedSession, TakenNames};
 use crate::config::{
-    DeclaredWindow, MqttLogin, Network, Oversized, Preset, QosUnavailable, RetainUnavailable,
-    SessionConfig, SessionLimits, StatusTopic,
+    DeclaredWindow, DropCounterTopic, MqttLogin, Network, Oversized, Preset, QosUnavailable,
+    RetainUnavailable, SessionConfig, SessionLimits, StatusTopic,
 };
 
 /// The transport for `mqtt://`, `mqtts://`, `ws://`, `wss://` and `mqtt+unix://`.
@@ -97,8 +97,9 @@ struct MqttSessionSection {
     /// more. A longer one loses more if the broker and the bridge lose their power together.
     #[schemars(transform = duration("0s", "1s"))]
     max_sync_delay: Option<Duration>,
-    /// The topic on which a source retains the number of messages that it has dropped, for Mosquitto
-    /// `$SYS/broker/publish/messages/dropped`; a rise is the condition `source_loss`.
+    /// The topic on which the broker retains the number of messages that it has dropped, or `off`. Without a
+    /// `preset`, the default is Mosquitto's `$SYS/broker/publish/messages/dropped`, if the broker allows it.
+    #[schemars(transform = or_off)]
     drop_counter: Option<String>,
     /// The largest packet that the bridge accepts from the broker; the default is 1/32 of the memory budget,
     /// and at least `4 MiB`.
@@ -281,10 +282,7 @@ fn read_session(
         .map(|it| (it.topic, Some(it.online), it.offline));
     let status = status.or(fields.will.map(|it| (it.topic, None, it.payload)));
     let status = status.and_then(|status| check_status(section, status));
-    let drop_counter = fields.drop_counter.and_then(|text| {
-        let topic = Topic::parse(&text).map_err(|why| format!("this is not a topic: {why}"));
-        section.at("drop_counter").accept(topic, "")
-    });
+    let drop_counter = check_drop_counter(section, fields.drop_counter, fields.preset);
     whole_seconds(&section.at("keep_alive"), fields.keep_alive);
     let is_valid = section.at("protocol").is_valid();
     match is_valid.then_some(fields.protocol)? {
@@ -360,6 +358,26 @@ fn read_session(
         mode: identity.mode,
         suffix: identity.suffix,
         base_client_id: identity.base_client_id,
+    })
+}
+
+/// A cloud service has no such counter, and may punish a subscription that it does not know.
+fn check_drop_counter(
+    section: &Cursor<'_>,
+    written: Option<String>,
+    preset: Option<Preset>,
+) -> Option<DropCounterTopic> {
+    let Some(text) = written else {
+        let is_off = section.has("drop_counter");
+        if is_off || preset.is_some() {
+            return None;
+        }
+        return DropCounterTopic::usual();
+    };
+    let topic = Topic::parse(&text).map_err(|why| format!("this is not a topic: {why}"));
+    Some(DropCounterTopic {
+        topic: section.at("drop_counter").accept(topic, "")?,
+        is_declared: true,
     })
 }
 

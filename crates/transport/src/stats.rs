@@ -139,6 +139,7 @@ counters!(
     suspected_collisions,
     sessions_lost,
     broker_dropped,
+    destination_dropped,
     answer_timeouts,
     invalid_topics,
     invalid_properties,

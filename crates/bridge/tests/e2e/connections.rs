@@ -5,7 +5,7 @@ mod check;
 mod client_id_collision;
 mod cloud_presets;
 mod credentials;
-mod defaults;
+pub(crate) mod defaults;
 mod denied_filters;
 mod high_latency;
 mod protocols;

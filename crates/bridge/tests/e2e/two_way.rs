@@ -154,7 +154,7 @@ routes: {{ {routes} }}
 
     /// How many messages, without markers, the cloud has received from the bridge and sent to it.
     fn on_the_line(&self) -> [usize; 2] {
-        let log = self.destination.log();
+        let log = self.destination.log_without_counter();
         [
             "Received PUBLISH from bridge ",
             "Sending PUBLISH to bridge ",
@@ -230,7 +230,7 @@ async fn a_route_that_becomes_two_way_has_no_echo_and_loses_nothing() {
         expect_each_message_once(&mut env, protocol).await;
         env.bridge.stop().await;
         env.bridge.start_with_empty_log().await;
-        let log = env.source.log();
+        let log = env.source.log_without_counter();
         let fetches = log.matches("xyz/+/# (QoS 0)").count();
         let ended = log.matches("Received UNSUBSCRIBE").count();
         assert_eq!(ended, 2 + fetches, "{log}");
@@ -430,9 +430,11 @@ async fn new_client_ids_make_no_loop_while_the_record_cannot_be_saved() {
     fs::write(env.installation.config_path(), yaml).unwrap();
     env.bridge.sighup();
     eventually("both new clients have subscribed", || {
-        [&env.source, &env.destination]
-            .iter()
-            .all(|broker| broker.log().contains("Sending SUBACK to new"))
+        [&env.source, &env.destination].iter().all(|broker| {
+            broker
+                .log_without_counter()
+                .contains("Sending SUBACK to new")
+        })
     })
     .await;
     env.publish(PLANT, [env.message(PLANT, "a", 1)]).await;

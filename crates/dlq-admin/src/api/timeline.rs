@@ -26,8 +26,9 @@ const SEARCH_TIMEOUT: Duration = Duration::from_secs(5);
 /// From how many of the latest incidents a search chooses them.
 const CANDIDATES: usize = 1_000;
 /// The incidents in which messages were lost.
-const LOSSES: [ConditionType; 4] = [
+const LOSSES: [ConditionType; 5] = [
     ConditionType::SourceLoss,
+    ConditionType::DestinationLoss,
     ConditionType::MessagesDropped,
     ConditionType::MessagesUnrouted,
     ConditionType::StoreDamaged,

@@ -75,6 +75,18 @@ pub(crate) fn losses(session: &Name, stats: &SessionStats) -> impl Iterator<Item
     }))
 }
 
+/// The messages that a destination has dropped while it got a backlog, by its own count.
+pub(crate) fn destination_loss(session: &Name, stats: &SessionStats) -> Option<Symptom> {
+    let dropped = stats.destination_dropped;
+    (dropped > 0).then(|| {
+        let summary = format!("destination {session} has dropped messages during a backlog");
+        Symptom::new(ConditionType::DestinationLoss, summary)
+            .because(format!("up to {dropped} may be lost for its subscribers; its counter includes other publishers"))
+            .of_session(session)
+            .counted(dropped)
+    })
+}
+
 /// A broker without QoS 2, although a binding promises exactly once with it (I39).
 pub(crate) fn lowered_qos(config: &Config, session: &Name, cause: &str) -> Option<Symptom> {
     Promise::relying_on(config, session).next()?;

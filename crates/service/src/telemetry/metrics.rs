@@ -218,7 +218,12 @@ const SESSION_GAUGES: [Metric<SessionStats>; 3] = [
 ];
 
 /// The counters of a session.
-const SESSION_COUNTERS: [Metric<SessionStats>; 9] = [
+const SESSION_COUNTERS: [Metric<SessionStats>; 10] = [
+    (
+        "destination_dropped_total",
+        "Messages that a destination has dropped by its own count while the bridge sent a backlog.",
+        |stats| stats.destination_dropped,
+    ),
     ("connects_total", "Established connections.", |stats| {
         stats.connects
     }),

@@ -194,6 +194,7 @@ fn session(host: &str, client_id: &str, speaks: ProtocolLevel) -> SessionConfig 
     let mut config = SessionConfig::new(name(client_id), brokers, client_id);
     config.protocol = protocol(speaks);
     config.max_in_flight = config.protocol.default_window();
+    config.drop_counter = bridge_transport::DropCounterTopic::usual();
     config
 }
 

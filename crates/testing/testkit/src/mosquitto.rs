@@ -26,6 +26,9 @@ use crate::program::{
 use crate::signal::{self, Signal};
 use crate::wait::{wait_for, wait_until};
 
+/// The topic on which Mosquitto retains the number of messages that it has dropped.
+pub(crate) const DROP_COUNTER: &str = "$SYS/broker/publish/messages/dropped";
+
 /// How long a broker may take to start, to stop or to reload.
 const TIMEOUT: Duration = Duration::from_secs(20);
 /// How many times a start is tried: another program may take the port between the check and the
@@ -361,6 +364,25 @@ impl Mosquitto {
     pub fn log(&self) -> String {
         let bytes = fs::read(self.log_path()).unwrap_or_default();
         String::from_utf8_lossy(&bytes).into_owned()
+    }
+
+    /// The log without the packets with which a bridge reads the drop counter.
+    pub fn log_without_counter(&self) -> String {
+        let log = self.log();
+        let (mut kept, mut follows_counter) = (Vec::new(), false);
+        for line in log.split_inclusive('\n') {
+            let is_counter = line.contains(DROP_COUNTER);
+            if is_counter && line.contains('\t') {
+                // The line before names the packet that has this filter.
+                kept.pop();
+            }
+            let is_answer = follows_counter && line.contains("SUBACK to");
+            if !is_counter && !is_answer {
+                kept.push(line);
+            }
+            follows_counter = is_counter;
+        }
+        kept.concat()
     }
 
     /// The version of the broker, for example `2.0.11`.

@@ -122,9 +122,6 @@ pub fn first_configuration(settings: &FirstSettings<'_>, topics: &[String]) -> S
                     propose_login(yaml);
                     yaml.comment("If the broker does not know MQTT 5:");
                     yaml.comment("protocol: 3.1.1");
-                    if name == "source" {
-                        yaml::propose_drop_counter(yaml);
-                    }
                 } else if scheme.starts_with("s3") {
                     yaml.comment(
                         "For another server than AWS, and a key that is not in the environment:",

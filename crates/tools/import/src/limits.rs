@@ -33,7 +33,7 @@ pub(crate) fn note(
         (
             outgoing > 0,
             "while the bridge is stopped or behind, the local broker keeps only `max_queued_messages` for it \
-             (1000 by default); raise that, and set `drop_counter` to learn of a loss",
+             (1000 by default); raise that",
         ),
         (
             outgoing > 0 && !is_persistent,

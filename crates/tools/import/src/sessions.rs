@@ -11,7 +11,6 @@ use crate::directive::{ConfFiles, Directives};
 use crate::listener::{LocalListener, is_loopback, url_host};
 use crate::notes::ImportNotes;
 use crate::routes::ImportedRoute;
-use crate::topic::TopicDirection;
 use crate::yaml::{self, YamlWriter, quote};
 
 /// The session with the events of the bridge. The names of all other sessions have a dash.
@@ -156,13 +155,6 @@ impl SessionTranslator<'_> {
                 format_args!(r#"{{ topic: {}, payload: "0" }}"#, quote(&topic)),
             );
         }
-        if self
-            .routes
-            .iter()
-            .any(|it| it.direction != TopicDirection::In)
-        {
-            yaml::propose_drop_counter(yaml);
-        }
     }
 
     /// Returns whether the broker can leave out the messages of this session.
@@ -225,14 +217,6 @@ impl SessionTranslator<'_> {
         }
         self.max_packet_size(yaml);
         self.status(yaml, preset.is_some());
-        if preset.is_none()
-            && self
-                .routes
-                .iter()
-                .any(|it| it.direction != TopicDirection::Out)
-        {
-            yaml::propose_drop_counter(yaml);
-        }
         self.note_the_rest();
         has_no_local
     }

@@ -392,7 +392,7 @@ fn no_option_of_a_connection_is_left_out_in_silence() {
 fn each_way_to_do_worse_is_named_only_where_it_applies() {
     for (text, with, without) in [
         ("`persistence true`", "topic t", "topic t\npersistence true"),
-        ("`drop_counter`", "topic t", "topic t in"),
+        ("`max_queued_messages`", "topic t", "topic t in"),
         (
             "loses incoming",
             "topic t in 1\ncleansession true",
@@ -410,7 +410,6 @@ fn each_way_to_do_worse_is_named_only_where_it_applies() {
         ),
         ("matches no `topic`", "topic t both", "topic t"),
         ("their order", "topic a\ntopic b out 1", "topic a\ntopic b"),
-        ("4 MiB", "topic t", "topic t\nmax_packet_size 9000000"),
         (
             "may not cross",
             "topic t in 1\ntopic t out 1",

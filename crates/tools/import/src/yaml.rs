@@ -137,10 +137,3 @@ pub(crate) fn listeners(yaml: &mut YamlWriter, admin: Option<&AdminLogin>) {
     yaml.comment("For /metrics:");
     yaml.comment(r#"monitor: { listen: "127.0.0.1:9090" }"#);
 }
-
-/// Proposes `drop_counter` for a source. It stays a comment, because some brokers close the
-/// connection of a client that asks for it.
-pub(crate) fn propose_drop_counter(yaml: &mut YamlWriter) {
-    yaml.comment("To learn when the broker drops messages; `mqtt-bridge check --connect` shows whether it counts them:");
-    yaml.comment("drop_counter: $SYS/broker/publish/messages/dropped");
-}

@@ -12,6 +12,7 @@ use tracing::info;
 
 use super::{WriterHandler, WriterRole, WriterShared};
 use crate::connection::status::WILL_DELAY;
+use crate::drop_counter::DropCounter;
 use crate::session::{CloseReason, ConnectedBroker, SessionRole};
 
 /// A writer that is connected only while some other writers are. There may be none.
@@ -70,6 +71,10 @@ impl SessionRole for DependentRole {
 
     fn receive(&self) -> WriterHandler {
         self.writer.receive()
+    }
+
+    fn drop_counter(&self) -> &DropCounter {
+        self.writer.drop_counter()
     }
 
     async fn ready(&self) {

@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use bridge_core::{
     BindingKey, BoxFuture, Clock, ConnectionLimits, LinkState, Outage, Permit, Publication,
-    ReconnectOutcome, Sink, Topic, process_task,
+    ReconnectOutcome, Sink, StateStore, Topic, process_task,
 };
 use bridge_transport_kit::{SessionStats, SessionWriter};
 use futures_util::future::{join_all, select_all};
@@ -66,6 +66,7 @@ impl WriterPool {
         config: &SessionConfig,
         clock: &Arc<dyn Clock>,
         permit: Option<&Arc<dyn Permit>>,
+        state: &Arc<dyn StateStore>,
     ) -> Self {
         // A later process may have another number of connections. It must find no QoS 2 message in
         // these sessions, because the topic of that message may take another connection then.
@@ -73,11 +74,19 @@ impl WriterPool {
             client_id,
             kind: SessionKind::Ephemeral,
             status: None,
+            drop_counter: None,
             ..config.clone()
         });
         let start = |config, depends_on| {
             let identity = WriterIdentity::ClientId;
-            MqttWriter::begin(config, identity, clock.clone(), permit.cloned(), depends_on)
+            MqttWriter::begin(
+                config,
+                identity,
+                clock.clone(),
+                permit.cloned(),
+                state.clone(),
+                depends_on,
+            )
         };
         let further: Vec<_> = further.map(|config| start(config, Vec::new())).collect();
         let covered = further.iter().filter(|_| config.status.is_some());
@@ -276,6 +285,7 @@ async fn publish_buffered(
         // An abandoned message is left out, because it is still in its queue after the stop.
         if !publication.reply.is_abandoned() {
             handle.send(&shared, vec![publication], offered_at).await;
+            shared.note_window(&handle);
             sent_at = shared.link.get().is_up().then(|| shared.line.now());
         }
         levels.lock().removed(index, size, sent_at);

@@ -18,7 +18,6 @@ use tracing::{error, warn};
 
 use super::ack::AckSender;
 use super::discards::DiscardQueue;
-use super::drop_counter::DropCounter;
 use super::inbox::Inbox;
 use super::subscriber::{ReceivedMessage, SubscriberEvent};
 use super::subscriptions::SubscriberShell;
@@ -34,7 +33,6 @@ const ANSWER_DELAY: Duration = Duration::from_secs(1);
 pub(super) struct Reception {
     pub(super) inbox: Inbox,
     pub(super) discards: DiscardQueue,
-    pub(super) drop_counter: DropCounter,
     pub(super) clock: Arc<dyn Clock>,
     /// Cancelled when the reader is closed. The connection may still publish.
     pub(super) closed: CancellationToken,
@@ -301,6 +299,13 @@ impl MessageHandler for DeliveryHandler {
     }
 
     fn message(&mut self, mut publish: Publish, ticket: Option<AckTicket>) {
+        let filters = || self.subscriptions.wanted().filters();
+        if let Ok(message) = &publish.content
+            && publish.subscription_ids.is_empty()
+            && self.session.drops.take(message, filters)
+        {
+            return;
+        }
         if self.reception.closed.is_cancelled() {
             // The connection only publishes now.
             if let Some(ticket) = ticket {
@@ -327,9 +332,6 @@ impl MessageHandler for DeliveryHandler {
             }
         };
         let (identifiers, now) = (&mut publish.subscription_ids, self.acks.line.now());
-        if identifiers.is_empty() && self.reception.drop_counter.take(&message) {
-            return receipt.settled();
-        }
         let received =
             (self.subscriptions.subscriber()).receive(&message, identifiers, publish.dup, now);
         let arrival = match received {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bridge_core::SourceState;
+use bridge_core::{SourceState, TopicFilter};
 use bridge_mqtt::ConnAck;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until, timeout};
@@ -20,6 +20,7 @@ use super::subscribe::restart;
 use super::subscriber::{BrokerFacts, SubscriberEvent};
 use super::subscriptions::{BacklogProbe, SubscriberShell};
 use crate::SessionConfig;
+use crate::drop_counter::DropCounter;
 use crate::publish::WriterRole;
 use crate::retained::values_file;
 use crate::session::{CloseReason, ConnectedBroker, MqttSession, SessionRole, only_when_woken};
@@ -178,7 +179,6 @@ impl ReaderRole {
             () = self.draining.cancelled() => {}
             // The subscriptions of this connection end now, unless a stop comes first.
             () = self.reconnecting.notified() => self.draining.cancelled().await,
-            never = self.reception.drop_counter.watch(broker.endpoint) => match never {},
             Some(reason) = run(start) => return CloseReason::Useless(reason),
         }
         // The drain reports a broker that does not answer.
@@ -220,6 +220,18 @@ impl SessionRole for &ReaderRole {
             Arc::clone(&self.acks),
             self.writer.receive(),
         )
+    }
+
+    fn drop_counter(&self) -> &DropCounter {
+        self.writer.drop_counter()
+    }
+
+    fn subscribed(&self) -> impl Future<Output = ()> + Send {
+        self.subscriptions.next_announcement()
+    }
+
+    fn filters(&self) -> Vec<TopicFilter> {
+        self.subscriptions.wanted().filters()
     }
 
     /// Also completes when the session is draining and does not publish: the messages that the
@@ -322,6 +334,7 @@ impl SessionRole for &ReaderRole {
     fn forget(&self) {
         if self.is_exclusive {
             self.known_filters.mark_outdated();
+            self.drop_counter().forget();
             self.has_records.store(false, Ordering::Relaxed);
         }
         if self.reception.is_kept {

@@ -2,14 +2,17 @@
 
 use bridge_core::{QoS, Source};
 use bridge_testkit::{Mosquitto, RawClient, RawPublish, wait_until};
-use bridge_transport::{MqttReader, ReaderTuning, SessionState};
+use bridge_transport::{DropCounterTopic, MqttReader, ReaderTuning, SessionState};
 
 use crate::common::{DEADLINE, config, subscription, take};
 use crate::world::{clock, gone, kept_for};
 
 fn counting(port: u16, filter: &str, state: &SessionState) -> MqttReader {
     let mut config = config(port, "r");
-    config.drop_counter = Some(bridge_core::Topic::parse("sys/dropped").unwrap());
+    config.drop_counter = Some(DropCounterTopic {
+        topic: "sys/dropped".parse().unwrap(),
+        is_declared: true,
+    });
     let (wanted, tuning) = (
         vec![subscription(filter, QoS::AtLeastOnce)],
         ReaderTuning::default(),

@@ -20,6 +20,7 @@ mod lines;
 mod acknowledgements;
 mod broker_overrides;
 mod drain;
+mod drop_counter;
 mod endings;
 mod exclusive;
 mod failover;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bridge_core::{Backoff, QoS, ReasonCode, Source, SourceState, Topic};
+use bridge_core::{Backoff, QoS, ReasonCode, Source, SourceState};
 use bridge_testkit::{
     Behaviour, RawAckKind, RawPacket, RawProperty, RawPublish, RawSubAck, ScriptedBroker,
     wait_until,
@@ -260,18 +260,4 @@ async fn a_copy_for_a_fetch_that_comes_after_its_unsuback_is_not_forwarded() {
     assert_eq!(take(&reader).await.payload, "live");
     let copy = within("the copy is reported", reader.discarded()).await;
     assert_eq!(copy.reason, bridge_core::DiscardReason::OverlapCopy);
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_denied_counter_is_no_refused_subscription() {
-    let broker = behaving(Behaviour::new().suback(|filter| if filter == "t" { 1 } else { 0x87 }));
-    let mut settings = config(broker.port(), "r");
-    settings.drop_counter = Some(Topic::parse("sys/dropped").unwrap());
-    let reader = reader(settings, "t");
-    within("the counter is asked for", reader.backlog_settled()).await;
-    subscribed(&reader).await;
-    assert_eq!(
-        (reader.connection().refused().len(), reader.stats().connects),
-        (0, 1)
-    );
 }

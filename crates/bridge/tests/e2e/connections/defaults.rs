@@ -1,6 +1,9 @@
 //! The defaults of a session, with stock brokers (I43).
 
-use bridge_testkit::{Mosquitto, Proxy, RawPublish, TestConfig};
+use bridge_testkit::{
+    Aedes, ClientOptions, Mosquitto, ProtocolLevel, Proxy, Rabbitmq, RawPublish, TestConfig,
+    numbered,
+};
 
 use crate::fixture::{Bridge, Fixture, TIMEOUT, assert_says, publish, subscriber, take_down};
 
@@ -88,4 +91,80 @@ async fn i43_a_source_reads_both_of_its_brokers_after_the_first_was_away() {
     line.accept().await;
     crosses(&first, "from a publisher that has returned").await;
     crosses(&second, "from a publisher that has stayed").await;
+}
+
+#[tokio::test]
+async fn i43_what_a_stock_destination_drops_from_a_backlog_is_a_condition() {
+    let mut env = overflowing_a_subscriber(|it| it).await;
+    let status = env
+        .until_status("has dropped messages during a backlog")
+        .await;
+    assert!(!status.contains("source plant has dropped"), "{status}");
+    let name = "bridge_session_destination_dropped_total";
+    env.until_metric(name, &[("session", "cloud")], 1_000).await;
+    env.stop().await;
+}
+
+/// The broker at `port` closes the connection of a client that subscribes to `$SYS`.
+async fn the_close_costs_one_reconnect(port: u16) {
+    let url = format!("mqtt://127.0.0.1:{port}");
+    let config = TestConfig::between(&url, &url)
+        .topics(&["in/#"])
+        .plant("protocol: 3.1.1")
+        .cloud("protocol: 3.1.1")
+        .binding("add_prefix: out/");
+    let builder = Bridge::builder(&config).replace("qos: 2", "qos: 1");
+    let mut bridge = builder.start().await;
+    let client = ClientOptions::new("client").protocol(ProtocolLevel::V311);
+    let mut client = client.connect(port).await.unwrap();
+    client.subscribe(&[("out/#", 1)]).await.unwrap();
+    // The first start has the close, and the second one remembers it.
+    for connects in [2, 1] {
+        client.publish(numbered("in", connects, 16)).await.unwrap();
+        client.recv(TIMEOUT).await.unwrap();
+        bridge.drained(1).await;
+        for session in ["plant", "cloud"] {
+            assert_eq!(bridge.connects(session).await, connects, "{session}");
+        }
+        assert_eq!(bridge.metric("bridge_conditions", &[]).await, Some(0));
+        bridge.restart().await;
+    }
+    assert_eq!(bridge.logged("session_connection_lost"), 0);
+    bridge.assert_no_collision();
+}
+
+#[tokio::test]
+#[ignore = "long suite: it needs aedes"]
+async fn i43_aedes_that_closes_at_the_drop_counter_is_asked_once() {
+    let broker = Aedes::denying("$SYS").await;
+    the_close_costs_one_reconnect(broker.port()).await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: it needs RabbitMQ 4"]
+async fn i43_rabbitmq_that_closes_at_the_drop_counter_is_asked_once() {
+    let broker = Rabbitmq::conda_denying(".SYS").await;
+    the_close_costs_one_reconnect(broker.port()).await;
+}
+
+/// Lets a backlog of 2,000 messages meet a subscriber that is away, for which the destination keeps 1,000.
+pub(crate) async fn overflowing_a_subscriber(config: fn(TestConfig) -> TestConfig) -> Fixture {
+    let source = Mosquitto::builder().terse().max_queued_messages(10_000);
+    let destination = Mosquitto::builder()
+        .stock()
+        .terse()
+        .config_line("sys_interval 1");
+    let (source, destination) = tokio::join!(source.start(), destination.start());
+    let away = ClientOptions::new("away").resumed(std::time::Duration::from_hours(1));
+    let mut away = away.connect(destination.port()).await.unwrap();
+    away.subscribe(&[("#", 1)]).await.unwrap();
+    away.disconnect().await.unwrap();
+    let builder = Fixture::builder(config).with_uplink();
+    let mut env = builder.between(source, destination).await;
+    take_down(env.uplink_mut()).await;
+    env.publish((0..2_000).map(|number| numbered("t", number, 64)))
+        .await;
+    env.queued(2_000).await;
+    env.uplink_mut().accept().await;
+    env
 }

@@ -125,7 +125,9 @@ routes:
     // The denied filter is the last one, so the other one is granted by then.
     eventually("a filter is refused", || !refused_filters().is_empty()).await;
     eventually("the plant has granted the filters", || {
-        plant.log().contains("Sending SUBACK to bridge")
+        plant
+            .log_without_counter()
+            .contains("Sending SUBACK to bridge")
     })
     .await;
     let at_plant = MessageCollector::start(plant.port(), "down/#").await;

@@ -58,7 +58,10 @@ async fn a_large_retained_message_crosses_and_the_limit_is_declared() {
 
 #[tokio::test]
 async fn a_message_over_the_limit_is_reported_with_its_topic_and_size() {
-    let env = Fixture::to(Mosquitto::builder(), |config| config).await;
+    let env = Fixture::to(Mosquitto::builder(), |it| {
+        it.plant("max_packet_size: 4 MiB")
+    })
+    .await;
     let mut subscriber = env.subscriber().await;
     let large = RawPublish::new("big/one", vec![7; 5_000_000]);
     env.publish([large, RawPublish::new("small", "1")]).await;

@@ -92,7 +92,7 @@ async fn a_group_with_volumes_loses_and_strands_no_message() {
         let Release { plant, cloud, .. } = &mut loaded.release;
         tokio::join!(shell("kubectl exec bridge-2 -- mqtt-bridge leave"), async {
             let line = "Received UNSUBSCRIBE from plant-7-bridge-2";
-            wait_until(line, TIMEOUT, || plant.log().contains(line)).await;
+            wait_until(line, TIMEOUT, || plant.log_without_counter().contains(line)).await;
             cloud.restart().await;
         });
         loaded.build_backlog().await;

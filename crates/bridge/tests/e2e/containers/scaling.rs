@@ -156,7 +156,7 @@ async fn count_events(event: &str) -> usize {
 /// How often the source has confirmed a subscription of this pod.
 fn subscriptions(release: &Release, pod: &str) -> usize {
     let line = format!("Sending SUBACK to plant-7-{pod}\n");
-    release.plant.log().matches(&line).count()
+    release.plant.log_without_counter().matches(&line).count()
 }
 
 async fn until_subscribed(release: &Release, pod: &str, times: usize) {

@@ -428,7 +428,7 @@ async fn the_configuration_of_init_runs() {
     let mut subscriber = subscriber(destination.port()).await;
     let _bridge = run_result_of(&["init", &source.url(), &destination.url()], folder.path()).await;
     eventually("the bridge subscribes", || {
-        source.log().contains("Sending SUBACK")
+        source.log_without_counter().contains("Sending SUBACK")
     })
     .await;
     publish(source.port(), [RawPublish::new("any/topic", "42")]).await;

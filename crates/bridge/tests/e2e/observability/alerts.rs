@@ -17,6 +17,7 @@ use bridge_testkit::{
 };
 
 use self::views::{Views, command, conditions, with_admin};
+use crate::connections::defaults::overflowing_a_subscriber;
 use crate::fixture::{Bridge, Fixture, TIMEOUT, publish};
 use crate::replicas::leave::{sharing, until_one_is_away};
 
@@ -229,6 +230,17 @@ async fn lost_at_source(views: &Views) {
             "the broker no longer had the session",
         )
         .await;
+}
+
+async fn lost_at_destination(views: &Views) {
+    let env = overflowing_a_subscriber(with_admin).await;
+    let port = env.bridge.monitor_port();
+    views.prometheus.watch(port);
+    views
+        .show(&env.bridge, Type::DestinationLoss, "during a backlog")
+        .await;
+    let alert = "BridgeMessagesLostAtDestination";
+    fires(&views.prometheus, port, alert, async || ()).await;
 }
 
 async fn client_id_taken(views: &Views) {
@@ -676,6 +688,7 @@ async fn i32_each_condition_and_each_alert_is_there_with_its_cause_and_ends_with
         subscription_refused(watch),
         refused_messages(watch),
         lost_at_source(watch),
+        Box::pin(lost_at_destination(watch)),
         client_id_taken(watch),
         connection_unstable(watch),
         disk_full(watch),

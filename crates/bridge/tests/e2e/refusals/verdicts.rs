@@ -102,7 +102,13 @@ async fn i19_the_attempts_of_a_dead_letter_are_the_refusals_of_the_broker() {
     assert!(refusals > 1, "it had a second chance");
     let letter = oldest_dead_letter(&env.installation).await;
     assert_eq!(letter["attempts"], refusals, "{letter}");
-    assert_eq!(env.source.log().matches("Sending PUBLISH").count(), 1);
+    assert_eq!(
+        env.source
+            .log_without_counter()
+            .matches("Sending PUBLISH")
+            .count(),
+        1
+    );
 }
 
 #[tokio::test]

@@ -220,7 +220,7 @@ async fn an_absent_member_is_unsubscribed_also_if_its_backlog_finds_no_room() {
     wait_until("the broker has got the UNSUBSCRIBE", TIMEOUT, || {
         brokers
             .source
-            .log()
+            .log_without_counter()
             .contains("UNSUBSCRIBE from bridge-plant-edge-1")
     })
     .await;

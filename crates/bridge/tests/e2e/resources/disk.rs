@@ -436,10 +436,9 @@ async fn i36_late_syncs_lose_nothing_at_a_source_that_drops_above_64_kib() {
 }
 
 #[tokio::test]
-async fn i29_what_the_source_drops_while_the_bridge_is_off_is_a_condition() {
+async fn i29_i43_what_the_source_drops_while_the_bridge_is_off_is_a_condition() {
     let mut two = TwoRoutes::start(Variant {
         broker: "sys_interval 1",
-        session: "drop_counter: $SYS/broker/publish/messages/dropped",
         ..Variant::default()
     })
     .await;

@@ -262,7 +262,12 @@ async fn i08_a_restore_waits_for_the_newer_values_in_a_backlog() {
     at_hub.collect(TOPICS, TIMEOUT).await.unwrap();
     take_down(&mut line).await;
     line.delay(Duration::from_millis(100));
-    let subscriptions = |plant: &Mosquitto| plant.log().matches("SUBACK to bridge").count();
+    let subscriptions = |plant: &Mosquitto| {
+        plant
+            .log_without_counter()
+            .matches("SUBACK to bridge")
+            .count()
+    };
     let before = subscriptions(&plant);
     plant.restart().await;
     eventually("the bridge has subscribed again", || {

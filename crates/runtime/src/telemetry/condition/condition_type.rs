@@ -158,6 +158,9 @@ condition_types! {
     /// Messages were recently lost before the bridge could take them (I29).
     SourceLoss "source_loss", Warning, "BridgeMessagesLostAtSource",
         "only their publishers can send them again; the runbook says how to prevent this";
+    /// A destination has recently dropped messages for its subscribers while the bridge sent a backlog.
+    DestinationLoss "destination_loss", Warning, "BridgeMessagesLostAtDestination",
+        "let the broker keep more messages for each subscriber, or set `catch_up.rate` at the binding; with an archive, `mqtt-bridge resend` sends the messages again";
     /// The broker has recently reported that another client has used the client id of a session.
     ClientIdTaken "client_id_taken", Warning, "BridgeClientIdTaken",
         "give the other client another client id, and another login if the broker allows one connection for each; if it is a replica of this bridge, see the runbook";

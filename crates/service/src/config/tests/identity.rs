@@ -163,6 +163,20 @@ fn i43_a_session_does_not_expire_unless_it_has_a_preset_or_a_suffix() {
 }
 
 #[test]
+fn i43_the_drop_counter_is_read_by_default_but_not_with_a_preset() {
+    for (fields, is_declared) in [
+        ("", Some(false)),
+        (", preset: thingsboard", None),
+        (", drop_counter: off", None),
+        (", preset: thingsboard, drop_counter: dropped", Some(true)),
+    ] {
+        let config = good(&session(fields, "x"));
+        let counter = mqtt(&config, "a").drop_counter.as_ref();
+        assert_eq!(counter.map(|it| it.is_declared), is_declared, "{fields}");
+    }
+}
+
+#[test]
 fn i43_a_source_whose_client_id_may_change_has_to_choose_its_mode() {
     for suffix in ["hostname", "nonce"] {
         let fields = format!(", client_id_suffix: {suffix}");

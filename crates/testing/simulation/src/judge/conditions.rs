@@ -250,6 +250,7 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         Type::RetainedRecordsFull => plan.cache_limit.is_some(),
         // No world has a cause for these.
         Type::DestinationOverloaded
+        | Type::DestinationLoss
         | Type::RouteSilent
         | Type::StepFailing
         | Type::StepMemoryFull

@@ -13,6 +13,7 @@ use crate::codec::{
     RawProperty, RawPublish, RawSubAck, RawSubscribe,
 };
 use crate::frames::FrameReader;
+use crate::mosquitto::DROP_COUNTER;
 use crate::socket::SharedSocket;
 
 /// How long a script waits for a packet that it expects.
@@ -76,11 +77,37 @@ impl BrokerConnection {
         self.protocol
     }
 
-    /// The next packet; `None` if the client has closed or reset the connection.
+    /// The next packet; `None` if the client has closed or reset the connection. A request for Mosquitto's
+    /// drop counter is granted and brings no value. The script does not see it, and it is not recorded.
     ///
     /// # Panics
     /// If the client sends an invalid packet.
     pub async fn read_packet(&mut self) -> Option<RawPacket> {
+        loop {
+            let granted = |id| RawSubAck {
+                id,
+                properties: Vec::new(),
+                codes: vec![0],
+            };
+            let answer = match self.read_any_packet().await? {
+                RawPacket::Subscribe(it)
+                    if it.filters.iter().map(|it| &it.0).eq([DROP_COUNTER]) =>
+                {
+                    RawPacket::SubAck(granted(it.id))
+                }
+                RawPacket::Unsubscribe(it) if it.filters == [DROP_COUNTER] => {
+                    RawPacket::UnsubAck(granted(it.id))
+                }
+                packet => {
+                    self.record(&packet);
+                    return Some(packet);
+                }
+            };
+            self.send_packet(&answer).await;
+        }
+    }
+
+    async fn read_any_packet(&mut self) -> Option<RawPacket> {
         let next = tokio::select! {
             next = self.reader.next() => next,
             () = self.socket.ended() => return None,
@@ -97,7 +124,6 @@ impl BrokerConnection {
         if let RawPacket::Connect(connect) = &packet {
             self.introduce(connect);
         }
-        self.record(&packet);
         Some(packet)
     }
 

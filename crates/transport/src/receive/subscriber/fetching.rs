@@ -394,7 +394,7 @@ impl SubscriberMachine {
                 session = %self.config.name,
                 seconds = took.as_secs(),
                 "live messages have waited behind the retained messages; the broker has dropped some if its \
-                 queue has no room for this time; raise its limit, and set drop_counter to see such losses"
+                 queue has no room for this time; raise its limit"
             );
         }
     }

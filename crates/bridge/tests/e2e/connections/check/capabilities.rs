@@ -68,16 +68,11 @@ async fn a_lower_qos_and_no_retained_messages_are_found_with_both_versions() {
     let broker = Mosquitto::builder().config_line("max_qos 0\nretain_available false");
     let (broker, source) = tokio::join!(broker.start(), Mosquitto::start());
     let config = || TestConfig::between(source.url(), broker.url());
-    assert_needs(
-        config(),
-        &[COUNTER],
-        &[DOWNGRADE, "on_retain_unavailable: strip"],
-    )
-    .await;
+    assert_needs(config(), &[], &[DOWNGRADE, "on_retain_unavailable: strip"]).await;
     assert_fails(&config().cloud(V311), &[], "`retain: never`").await;
     assert_needs(
         config().cloud(V311).binding("retain: never"),
-        &[COUNTER],
+        &[],
         &["limits: { max_qos: 0 }", DOWNGRADE],
     )
     .await;
@@ -254,8 +249,8 @@ async fn nats_needs_mqtt_3_1_1_without_the_bridge_bit_and_without_qos_2() {
             .route("direction: both")
     };
     let needed = ["bridge_bit: false", MAX_QOS_1, V311];
-    assert_needs(config(), &[COUNTER], &needed).await;
-    assert_needs(config().cloud(V311), &[COUNTER], &needed[..2]).await;
+    assert_needs(config(), &[], &needed).await;
+    assert_needs(config().cloud(V311), &[], &needed[..2]).await;
     assert_names_denied_filters(within_311(nats.port())).await;
 }
 

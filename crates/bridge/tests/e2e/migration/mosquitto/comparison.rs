@@ -238,7 +238,7 @@ impl BridgedBrokers {
         local.client.ping().await.unwrap();
         let sent = local
             .broker
-            .log()
+            .log_without_counter()
             .matches("Sending PUBLISH to local.")
             .count();
         wait_for("the bridge has received everything", TIMEOUT, async || {

@@ -21,13 +21,14 @@ const SILENT_CONNECTION: Duration = Duration::from_secs(180);
 /// The time to report an outage: 7 s to notice a silent source, and the 5 s of I32.
 const REPORT: Duration = Duration::from_secs(12);
 /// These conditions tell of earlier events, and do not report an outage.
-pub(super) const PAST_EVENTS: [&str; 10] = [
+pub(super) const PAST_EVENTS: [&str; 11] = [
     "client_id_taken",
     "clock_behind",
     "clock_corrected",
     "connection_unstable",
     "counter_jumped",
     "dead_letters",
+    "destination_loss",
     "messages_deferred",
     "messages_dropped",
     "source_loss",
