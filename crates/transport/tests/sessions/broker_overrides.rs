@@ -232,10 +232,7 @@ async fn a_server_reference_is_reported_and_not_followed() {
     );
     let text = lines.text();
     assert!(text.contains(&reference), "{text}");
-    assert!(
-        text.contains(r#"server_moved (\"moving house\")"#),
-        "{text}"
-    );
+    assert!(text.contains("server_moved, “moving house”"), "{text}");
 }
 
 #[tokio::test(start_paused = true)]
