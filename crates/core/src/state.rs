@@ -34,27 +34,6 @@ pub trait StateStore: Send + Sync + fmt::Debug {
     }
 }
 
-impl dyn StateStore {
-    /// Replaces the document with what `change` makes of it, and returns the second result of
-    /// `change`. If somebody else changes the document meanwhile, `change` is called again.
-    ///
-    /// # Errors
-    /// The store has failed.
-    pub async fn update<T>(
-        &self,
-        name: &str,
-        mut change: impl FnMut(Option<&str>) -> (Option<String>, T),
-    ) -> Result<T, StoreError> {
-        loop {
-            let old = self.load(name).await?;
-            let (new, result) = change(old.as_deref());
-            if new == old || self.replace(name, old.as_deref(), new.as_deref()).await? {
-                return Ok(result);
-            }
-        }
-    }
-}
-
 /// A [`StateStore`] that forgets everything when it is dropped.
 #[derive(Debug, Default)]
 pub struct MemoryState(Mutex<BTreeMap<String, String>>);

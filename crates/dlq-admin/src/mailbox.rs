@@ -19,7 +19,7 @@ use axum::body::{Body, to_bytes};
 use axum::extract::Request;
 use axum::http::{HeaderName, HeaderValue, StatusCode, header};
 use axum::response::Response;
-use bridge_core::{StateStore, StoreError};
+use bridge_core::{Document, StateStore, StoreError};
 use hyper::service::Service as _;
 use hyper_util::service::TowerToHyperService;
 use serde::de::DeserializeOwned;
@@ -32,8 +32,7 @@ use crate::auth::{Auth, ForwardedClient, Logouts, Principal};
 use crate::problem::Elsewhere;
 use crate::types::{ReplicaRole, ReplicaView};
 
-/// The name of the document.
-const DOCUMENT: &str = "admin.json";
+static DOCUMENT: Document<MailboxDocument> = Document::json("admin.json", 1);
 /// How long one read or change of the document may take.
 const STORE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often a replica looks for calls, and how often a caller looks for answers.
@@ -271,16 +270,15 @@ impl Mailbox {
     ) -> Result<T, StoreError> {
         let changing = async {
             let store = self.store.lock().await;
-            let updated = store.update(DOCUMENT, |text| {
-                // A document that somebody has damaged counts as empty.
-                let document = text.and_then(|text| serde_json::from_str(text).ok());
-                let mut document: MailboxDocument = document.unwrap_or_default();
+            let updated = DOCUMENT.update(&**store, |stored| {
+                // A call that was in it gets no answer. Each replica adds the logouts that it knows again.
+                let mut document = stored.or_if_unreadable(MailboxDocument::default);
                 document.calls.retain(|id, _| {
                     !id.starts_with(&self.process_id) || self.awaited.lock().contains(id)
                 });
                 self.auth.exchange_logouts(&mut document.logouts);
                 let result = change(&mut document);
-                (serde_json::to_string(&document).ok(), result)
+                (Some(document), result)
             });
             updated.await
         };

@@ -299,8 +299,16 @@ impl FileLeaseShared {
     }
 
     fn damaged(&self, damage: &RecordParseError) -> LeaseStoreError {
+        let store = self.volume.record().display().to_string();
+        if let RecordParseError::Newer(_) = damage {
+            return LeaseStoreError::Unusable {
+                store,
+                why: damage.to_string(),
+                remedy: "use that program for this replica too".to_owned(),
+            };
+        }
         LeaseStoreError::Unusable {
-            store: self.volume.record().display().to_string(),
+            store,
             why: format!("the file is damaged: {damage}"),
             remedy: "remove the file, but not its .lock; a replica can get the lease again after \
                      lease_ttl"

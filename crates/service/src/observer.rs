@@ -31,6 +31,7 @@ use crate::reload::plan::{StoredQueues, plan_with};
 use crate::sessions::client_ids::ClientIdRecorder;
 use crate::sessions::{Sessions, has_one_connection, roles};
 use crate::storage::OpenStore;
+use crate::storage::documents::DocumentFaults;
 use crate::storage::shared::Replica;
 use crate::telemetry::metrics::Samples;
 
@@ -44,6 +45,7 @@ pub struct Observer {
     storage: Arc<dyn OpenStore>,
     recorder: Arc<QueueRecorder>,
     pub(crate) client_ids: Arc<ClientIdRecorder>,
+    document_faults: DocumentFaults,
     lease: Option<Arc<Lease>>,
     file: Option<ConfigFile>,
     log: Option<Arc<dyn Log>>,
@@ -65,6 +67,7 @@ pub(crate) struct ObserverParts {
     pub(crate) metrics: prometheus::Registry,
     pub(crate) storage: Arc<dyn OpenStore>,
     pub(crate) recorder: Arc<QueueRecorder>,
+    pub(crate) document_faults: DocumentFaults,
     pub(crate) lease: Option<Arc<Lease>>,
     pub(crate) clock: Arc<dyn Clock>,
 }
@@ -124,6 +127,7 @@ impl Observer {
             storage: parts.storage,
             recorder: parts.recorder,
             client_ids: Arc::new(ClientIdRecorder::new(config, sessions)),
+            document_faults: parts.document_faults,
             lease: parts.lease,
             file: environment.file.clone(),
             log: environment.log.clone(),
@@ -163,6 +167,7 @@ impl Observer {
             Symptom::new(ConditionType::TrailIncomplete, summary).because(problem)
         }));
         found.extend(self.client_ids.symptoms());
+        found.extend(self.document_faults.symptom());
         for (session, _, stats) in applied.connections() {
             found.extend(symptoms::losses(session, &stats));
             if stats.downgraded_subscriptions > 0 {
@@ -356,7 +361,7 @@ impl ManagedBridge for Observer {
     }
 
     fn shared_state(&self) -> Option<Arc<dyn StateStore>> {
-        self.storage.replica()?.state()
+        Some(self.document_faults.watch(self.storage.replica()?.state()?))
     }
 
     fn member_ids(&self) -> Vec<String> {

@@ -2,6 +2,7 @@
 
 pub(crate) mod clock;
 pub(crate) mod disk;
+pub(crate) mod documents;
 pub(crate) mod journal;
 pub(crate) mod postgres;
 pub(crate) mod shared;

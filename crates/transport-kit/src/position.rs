@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bridge_core::StoreError;
+use bridge_core::{Document, StoreError, Stored};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout};
@@ -36,7 +36,7 @@ pub struct SavedPosition<T> {
 pub struct UnknownPosition;
 
 /// The name of a document has only a checksum of the key.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 struct PositionDocument<T> {
     key: String,
     position: T,
@@ -61,13 +61,12 @@ impl<T: Clone + PartialEq + Serialize + DeserializeOwned + Send + Sync> SavedPos
     /// The store has failed, or its document is not valid. Reading from the beginning then loses nothing.
     pub async fn get(&mut self, inbox: &SourceInbox) -> Result<Option<T>, UnknownPosition> {
         if !self.is_loaded {
-            let (store, name) = (inbox.documents(), self.name());
-            let text = self.call(inbox, store.load(&name)).await?;
-            let document = text.map(|text| serde_json::from_str::<PositionDocument<T>>(&text));
-            let document = document.transpose().map_err(|_| UnknownPosition)?;
-            self.value = document
-                .filter(|it| it.key == self.key)
-                .map(|it| it.position);
+            let (store, document) = (inbox.documents(), self.document());
+            self.value = match self.call(inbox, document.read(&*store)).await? {
+                Stored::Found(found) if found.key == self.key => Some(found.position),
+                Stored::Found(_) | Stored::Missing => None,
+                Stored::Unreadable => return Err(UnknownPosition),
+            };
             self.is_loaded = true;
         }
         Ok(self.value.clone())
@@ -81,15 +80,17 @@ impl<T: Clone + PartialEq + Serialize + DeserializeOwned + Send + Sync> SavedPos
         if self.is_saved || !(is_due || inbox.is_closed()) {
             return;
         }
-        let (store, name, key) = (inbox.documents(), self.name(), self.key.clone());
-        let text = serde_json::to_string(&PositionDocument { key, position }).ok();
-        let writing = store.update(&name, |_| (text.clone(), ()));
+        let (store, document) = (inbox.documents(), self.document());
+        let key = self.key.clone();
+        let content = PositionDocument { key, position };
+        let writing = document.update(&*store, |_| (Some(content.clone()), ()));
         self.is_saved = self.call(inbox, writing).await.is_ok();
         self.next_save = Some(Instant::now() + SAVE_INTERVAL);
     }
 
-    fn name(&self) -> String {
-        format!("position-{:08x}", crc32c::crc32c(self.key.as_bytes()))
+    fn document(&self) -> Document<PositionDocument<T>> {
+        let checksum = crc32c::crc32c(self.key.as_bytes());
+        Document::json("position-", 1).with_suffix(format_args!("{checksum:08x}"))
     }
 
     async fn call<R>(

@@ -21,6 +21,8 @@ use uuid::Uuid;
 use crate::{FencingToken, LeaseOwner};
 
 const FORMAT: &str = "bridge-lease 1";
+/// The first line without its version.
+const FORMAT_NAME: &str = "bridge-lease ";
 /// More than the longest possible record, in bytes.
 pub(super) const MAX_RECORD_BYTES: usize = 1_024;
 
@@ -41,6 +43,8 @@ pub(super) struct LeaseRecord {
 pub(super) enum RecordParseError {
     #[error("the first line is {0:?} instead of {FORMAT:?}")]
     Format(String),
+    #[error("a newer program has written it in version {0}")]
+    Newer(u32),
     #[error("the line {0:?} is missing or wrong")]
     Field(&'static str),
     #[error("the checksum is {found:08x}, but should be {computed:08x}")]
@@ -74,6 +78,9 @@ impl LeaseRecord {
         }
         let mut lines = text.lines();
         let format = lines.next().unwrap_or_default();
+        if let Some(Ok(version @ 2..)) = format.strip_prefix(FORMAT_NAME).map(str::parse) {
+            return Err(RecordParseError::Newer(version));
+        }
         if format != FORMAT {
             return Err(RecordParseError::Format(format.chars().take(40).collect()));
         }
@@ -170,10 +177,7 @@ mod tests {
     fn a_record_of_a_later_version_is_refused() {
         let text = record().to_text().replace(FORMAT, "bridge-lease 2");
         let damage = LeaseRecord::parse(text.as_bytes()).unwrap_err();
-        assert_eq!(
-            damage,
-            RecordParseError::Format("bridge-lease 2".to_owned())
-        );
+        assert_eq!(damage, RecordParseError::Newer(2));
     }
 
     proptest! {

@@ -31,6 +31,8 @@ pub(super) enum ForeignLease {
     Holder(String),
     #[error("has a damaged annotation {ANNOTATION}: {0}")]
     Damaged(String),
+    #[error("was written by a newer program, in version {0}")]
+    Newer(u64),
 }
 
 /// The JSON in the annotation.
@@ -69,7 +71,12 @@ impl StoredTerm {
                 Some(holder) => Err(ForeignLease::Holder(holder.to_owned())),
             };
         };
-        let term: TermAnnotation = serde_json::from_str(text).map_err(damaged)?;
+        let term: serde_json::Value = serde_json::from_str(text).map_err(damaged)?;
+        // Version 1 has no such field.
+        if let Some(version @ 2..) = term.get("version").and_then(serde_json::Value::as_u64) {
+            return Err(ForeignLease::Newer(version));
+        }
+        let term = TermAnnotation::deserialize(term).map_err(damaged)?;
         if term.uid != object.metadata.uid {
             return Ok(None);
         }
@@ -132,4 +139,18 @@ impl StoredTerm {
 
 fn damaged(error: impl std::error::Error) -> ForeignLease {
     ForeignLease::Damaged(error.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_term_of_a_later_version_is_refused() {
+        let mut object = LeaseObject::default();
+        let annotations = object.metadata.annotations.get_or_insert_default();
+        annotations.insert(ANNOTATION.to_owned(), r#"{"version":2}"#.to_owned());
+        let read = StoredTerm::read_from(&object);
+        assert!(matches!(read, Err(ForeignLease::Newer(2))), "{read:?}");
+    }
 }

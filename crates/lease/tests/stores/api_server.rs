@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bridge_core::{Clock, Name, StateStore, SystemClock};
+use bridge_core::{Clock, Document, Name, StateStore, Stored, SystemClock};
 use bridge_lease::{
     AcquireError, FencingToken, KubernetesLease, LeaseStore, LeaseStoreError, RenewError,
 };
@@ -164,9 +164,14 @@ async fn documents_are_replaced_atomically_and_apart_from_the_lease(server: &Api
     let writers = ["count", "count", "count", "_other."].map(|name| {
         let state = place.state();
         tokio::spawn(async move {
+            let decode = |text: &str| Some(text.to_owned());
+            let document = Document::text(name, 1, decode, |text: &String| Some(text.clone()));
             for _ in 0..5 {
-                let next = |old: Option<&str>| (Some(format!("{}ä\"", old.unwrap_or(""))), ());
-                state.update(name, next).await.unwrap();
+                let next = |old: Stored<String>| {
+                    let old = old.or_if_unreadable(|| panic!("{name} is unreadable"));
+                    (Some(old + "ä\""), ())
+                };
+                document.update(&*state, next).await.unwrap();
             }
         })
     });

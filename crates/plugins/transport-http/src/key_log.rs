@@ -6,11 +6,15 @@
 
 use std::sync::Arc;
 
-use bridge_core::{Name, StateStore, StoreError};
+use bridge_core::{Document, Name, StateStore, StoreError, Stored};
 use data_encoding::HEXLOWER;
 
 use crate::idempotency::{KeyedRequest, REMEMBERED, fingerprint};
 
+/// Its name ends with the digest of the session and its place in the ring.
+static DOCUMENT: Document<KeyPage> = Document::text("idempotency.", 1, KeyPage::decode, |page| {
+    Some(page.encode())
+});
 /// A full document has 22 kB.
 const KEYS_PER_DOCUMENT: usize = 500;
 /// One more than the remembered keys need, because the newest document is not full.
@@ -24,6 +28,14 @@ pub(crate) struct KeyLog {
     newest: u64,
 }
 
+/// The content of one document.
+struct KeyPage {
+    number: u64,
+    requests: Vec<KeyedRequest>,
+}
+
+// === impl KeyLog ===
+
 impl KeyLog {
     pub(crate) fn new(store: Arc<dyn StateStore>, session: &Name) -> Self {
         Self {
@@ -33,58 +45,73 @@ impl KeyLog {
         }
     }
 
-    /// All requests, the oldest first. Damaged lines are left out.
+    /// All requests, the oldest first. Those of an unreadable document are missing.
     pub(crate) async fn load(&mut self) -> Result<Vec<KeyedRequest>, StoreError> {
-        let mut documents = Vec::new();
+        let mut pages = Vec::new();
         for place in 0..DOCUMENTS {
-            let Some(text) = self.store.load(&self.name(place)).await? else {
-                break;
-            };
-            let requests: Vec<_> = text.lines().filter_map(KeyedRequest::decode).collect();
-            documents.extend(number(&text).map(|number| (number, requests)));
+            match self.document(place).read(&*self.store).await? {
+                Stored::Found(page) => pages.push(page),
+                Stored::Unreadable => {}
+                Stored::Missing => break,
+            }
         }
-        documents.sort_by_key(|(number, _)| *number);
-        self.newest = documents.last().map_or(0, |(number, _)| *number);
-        Ok(documents
-            .into_iter()
-            .flat_map(|(_, requests)| requests)
-            .collect())
+        pages.sort_by_key(|page| page.number);
+        self.newest = pages.last().map_or(0, |page| page.number);
+        Ok(pages.into_iter().flat_map(|page| page.requests).collect())
     }
 
     /// Adds requests durably.
     pub(crate) async fn append(&mut self, mut requests: &[KeyedRequest]) -> Result<(), StoreError> {
         while !requests.is_empty() {
-            let (name, newest) = (self.name(self.newest), self.newest);
-            let change = |old: Option<&str>| {
-                let mut text = match old.and_then(|old| Some((number(old)?, old))) {
+            let (document, newest) = (self.document(self.newest), self.newest);
+            let change = |stored| {
+                let mut page = match stored {
                     // Another replica has gone round the ring.
-                    Some((found, old)) if found > newest => {
-                        return (Some(old.to_owned()), (found, 0));
+                    Stored::Found(page @ KeyPage { number, .. }) if number > newest => {
+                        return (Some(page), (number, 0));
                     }
-                    Some((found, old)) if found == newest => old.to_owned(),
-                    _ => format!("{newest}\n"),
+                    Stored::Found(page) if page.number == newest => page,
+                    _ => KeyPage {
+                        number: newest,
+                        requests: Vec::new(),
+                    },
                 };
-                let room = (KEYS_PER_DOCUMENT + 1).saturating_sub(text.lines().count());
-                for request in requests.iter().take(room) {
-                    text.extend([request.encode().as_str(), "\n"]);
-                }
+                let room = KEYS_PER_DOCUMENT.saturating_sub(page.requests.len());
+                page.requests.extend(requests.iter().take(room));
                 let next = newest.wrapping_add((room <= requests.len()).into());
-                (Some(text), (next, room))
+                (Some(page), (next, room))
             };
-            let (next, room) = self.store.update(&name, change).await?;
+            let (next, room) = document.update(&*self.store, change).await?;
             self.newest = next;
             requests = requests.get(room..).unwrap_or_default();
         }
         Ok(())
     }
 
-    fn name(&self, number: u64) -> String {
-        format!("idempotency.{}.{}", self.session_digest, number % DOCUMENTS)
+    fn document(&self, number: u64) -> Document<KeyPage> {
+        let place = number % DOCUMENTS;
+        DOCUMENT.with_suffix(format_args!("{}.{place}", self.session_digest))
     }
 }
 
-fn number(document: &str) -> Option<u64> {
-    document.lines().next()?.parse().ok()
+// === impl KeyPage ===
+
+impl KeyPage {
+    fn decode(text: &str) -> Option<Self> {
+        let mut lines = text.lines();
+        Some(Self {
+            number: lines.next()?.parse().ok()?,
+            requests: lines.map(KeyedRequest::decode).collect::<Option<_>>()?,
+        })
+    }
+
+    fn encode(&self) -> String {
+        let mut text = format!("{}\n", self.number);
+        for request in &self.requests {
+            text.extend([request.encode().as_str(), "\n"]);
+        }
+        text
+    }
 }
 
 #[cfg(test)]

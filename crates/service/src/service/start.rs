@@ -33,6 +33,7 @@ use crate::expressions::ExpressionCompiler;
 use crate::observer::{Observer, ObserverParts};
 use crate::sessions::Sessions;
 use crate::storage::clock::{ClockRecorder, TrackedClock};
+use crate::storage::documents::DocumentFaults;
 use crate::storage::shared::Replica;
 use crate::storage::{OpenStore, StoreContext};
 use crate::telemetry::metrics;
@@ -123,10 +124,11 @@ impl Service {
     ) -> Result<Self, ServiceError> {
         let clock = &time.clock;
         let listeners = BoundListeners::bind(config, &environment, clock).await?;
-        let clock_recorder = time.record_in(&config.data_dir).await?;
+        let faults = DocumentFaults::default();
+        let clock_recorder = time.record_in(&config.data_dir, faults.clone()).await?;
         let (trail, trail_threads) = recording::open(config, &*storage, clock).await?;
         storage.use_trail(&trail);
-        let mut sessions = no_sessions_yet(config, &*storage, lease.as_deref());
+        let mut sessions = no_sessions_yet(config, &*storage, lease.as_deref(), &faults);
         // A shared queue has the pauses itself.
         let pair_state = (sessions.lease_state.clone()).filter(|_| storage.replica().is_none());
         let pauses = wait_for_pauses(&mut sessions, pair_state.is_some());
@@ -151,6 +153,7 @@ impl Service {
             metrics,
             storage: storage.clone(),
             recorder: recorder.clone(),
+            document_faults: faults,
             lease: lease.clone(),
             clock: clock.clone(),
         };
@@ -295,12 +298,16 @@ impl ServiceClock {
     }
 
     /// Begins to record the jumps of the clock. The data folder has to be locked by now.
-    async fn record_in(&self, data_dir: &Path) -> Result<Option<ClockRecorder>, ServiceError> {
+    async fn record_in(
+        &self,
+        data_dir: &Path,
+        faults: DocumentFaults,
+    ) -> Result<Option<ClockRecorder>, ServiceError> {
         let Some(clock) = self.tracked.clone() else {
             return Ok(None);
         };
         let folder = data_dir.to_owned();
-        let recorder = spawn_blocking(move || ClockRecorder::start(clock, &folder));
+        let recorder = spawn_blocking(move || ClockRecorder::start(clock, &folder, &faults));
         Ok(Some(recorder.await??))
     }
 }
@@ -355,9 +362,17 @@ fn bind_socket(data_dir: &Path) -> Option<AdminSocket> {
 }
 
 /// What all sessions share. This begins to ask for the lease.
-fn no_sessions_yet(config: &Config, storage: &dyn OpenStore, lease: Option<&Lease>) -> Sessions {
+fn no_sessions_yet(
+    config: &Config,
+    storage: &dyn OpenStore,
+    lease: Option<&Lease>,
+    faults: &DocumentFaults,
+) -> Sessions {
     let folder = || Arc::new(StateFolder::of_data_dir(&config.data_dir)) as _;
     let state: Arc<dyn StateStore> = storage.state().unwrap_or_else(folder);
+    let lease_state = lease
+        .and_then(Lease::state)
+        .filter(|it| !Arc::ptr_eq(it, &state));
     let lease_permit = lease.map(Lease::start);
     Sessions {
         readers: BTreeMap::new(),
@@ -365,8 +380,8 @@ fn no_sessions_yet(config: &Config, storage: &dyn OpenStore, lease: Option<&Leas
         client_ids_are_behind: Arc::default(),
         retained: (storage.store().retained_store().records().cloned()).unwrap_or_default(),
         exchanges: storage.store().exchanges().cloned(),
-        lease_state: (lease.and_then(Lease::state)).filter(|it| !Arc::ptr_eq(it, &state)),
-        state,
+        lease_state: lease_state.map(|it| faults.watch(it)),
+        state: faults.watch(state),
         exclusive_permit: (storage.replica().and_then(Replica::exclusive_permit)).or(lease_permit),
     }
 }

@@ -9,7 +9,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bridge_core::{BoxFuture, Clock, Name, Permit, StateStore, StoreError, Timestamp, TopicFilter};
+use bridge_core::{
+    BoxFuture, Clock, Document, DocumentFault, Name, Permit, StateStore, StoreError, Timestamp,
+    TopicFilter,
+};
 use bridge_runtime::{ConditionType, Symptom};
 use bridge_transport_kit::Roles;
 use parking_lot::Mutex;
@@ -24,8 +27,7 @@ use crate::cluster::lease::{term, term_changed};
 use crate::config::Config;
 use crate::sessions::{Sessions, roles};
 
-/// The name of the record in a [`StateStore`].
-const DOCUMENT: &str = "client-ids.json";
+static DOCUMENT: Document<Vec<RecordedClient>> = Document::json("client-ids.json", 1);
 /// How long a call to the store may take, and the time until the next one.
 const INTERVAL: Duration = Duration::from_secs(5);
 /// The time until a failed call is repeated. New filters wait for it: see [`AfterClientIds`].
@@ -223,8 +225,14 @@ impl ClientIdRecorder {
         let (mut symptoms, mut result, mut is_behind) = (Vec::new(), Ok(()), false);
         for (store, is_of_lease) in stores {
             let mut left = Vec::new();
-            let update = store.update(DOCUMENT, |text| {
-                let mut all = parse(text);
+            let update = DOCUMENT.update(&**store, |stored| {
+                let mut all = stored.or_if_unreadable(|| {
+                    if is_of_lease {
+                        Vec::new()
+                    } else {
+                        self.known_members()
+                    }
+                });
                 for (client, has_subscriptions) in &input.unsaved {
                     let belongs_here =
                         is_of_lease == (client.is_exclusive && self.lease_state.is_some());
@@ -237,7 +245,7 @@ impl ClientIdRecorder {
                 let away = members_away(&mut all, config, now);
                 left.extend(away.into_iter().filter(|_| reports_away));
                 all.sort_by_key(|it| (it.client_id.clone(), it.session.clone()));
-                (to_text(&all), all)
+                ((!all.is_empty()).then(|| all.clone()), all)
             });
             let updated = update.await.map(|all| {
                 if !is_of_lease {
@@ -284,6 +292,10 @@ impl StateStore for AfterClientIds {
             return Box::pin(async { Err(StoreError::Unanswered { after: INTERVAL }) });
         }
         self.store.replace(name, old, new)
+    }
+
+    fn report(&self, fault: DocumentFault) {
+        self.store.report(fault);
     }
 }
 
@@ -442,22 +454,6 @@ fn members_away(all: &mut Vec<RecordedClient>, config: &Config, now: Timestamp) 
         true
     });
     symptoms
-}
-
-fn to_text(all: &[RecordedClient]) -> Option<String> {
-    (!all.is_empty()).then(|| serde_json::json!(all).to_string())
-}
-
-/// A damaged record counts as an empty one, because the bridge can always start (I34).
-fn parse(text: Option<&str>) -> Vec<RecordedClient> {
-    serde_json::from_str(text.unwrap_or("[]")).unwrap_or_else(|error| {
-        warn!(
-            event = "client_ids_not_recorded",
-            %error,
-            "{DOCUMENT} is damaged, so sessions that were left behind earlier are not reported"
-        );
-        Vec::new()
-    })
 }
 
 #[cfg(test)]

@@ -6,17 +6,35 @@
 //! The file has the boot time and the kernel's boot id, so a start also finds a jump that happened
 //! while the bridge was down, or just before it was killed.
 
-use std::path::Path;
+use std::future::ready;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 use std::{fs, io};
 
-use bridge_core::{Clock, ClockHistory, SystemClock, Timestamp};
+use bridge_core::{
+    BoxFuture, Clock, ClockHistory, Document, StateStore, StoreError, Stored, SystemClock,
+    Timestamp,
+};
+use futures_util::FutureExt as _;
 use tracing::warn;
 
+use super::documents::DocumentFaults;
+
 const FILE: &str = "clock";
+/// Its content is the JSON of a [`ClockHistory`].
+static DOCUMENT: Document<Vec<u8>> = Document::text(
+    FILE,
+    1,
+    |text| {
+        ClockHistory::resume(text.as_bytes(), None)
+            .ok()
+            .map(|_| text.into())
+    },
+    |json| String::from_utf8(json.clone()).ok(),
+);
 /// A longer pause of a thread between its readings of the two clocks could look like a jump.
 const MAX_PAUSE: Duration = Duration::from_millis(500);
 /// The time between two checks.
@@ -36,20 +54,27 @@ pub(crate) struct ClockRecorder {
     thread: Option<JoinHandle<()>>,
 }
 
+/// The files at the top of a data folder. Each call blocks, and its future is ready. Only the process that has
+/// locked the folder writes, so nobody else can have changed a file.
+#[derive(Debug)]
+struct DataFiles(PathBuf);
+
 impl TrackedClock {
     /// Reads the file in the data folder. Without a usable file, no earlier jumps are known.
+    /// A bridge reports such a file when it begins to record.
     pub fn open(folder: &Path) -> Self {
         let boot_id = fs::read_to_string("/proc/sys/kernel/random/boot_id").ok();
         let boot_id = boot_id.as_deref().map(str::trim);
-        let saved = fs::read(folder.join(FILE));
-        let history = saved.and_then(|saved| Ok(ClockHistory::resume(&saved, boot_id)?));
-        let history = history.unwrap_or_else(|error| {
-            // If the folder is no folder, the start fails and says so.
-            if !matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) {
+        let saved = blocking(DOCUMENT.read(&DataFiles(folder.to_owned())));
+        let history = match saved {
+            Ok(Stored::Found(json)) => ClockHistory::resume(&json, boot_id).ok(),
+            Ok(Stored::Missing | Stored::Unreadable) => None,
+            Err(error) => {
                 warn!(event = "clock_file_failed", %error, "cannot read the file `clock` in data_dir; earlier jumps of the clock are unknown");
+                None
             }
-            ClockHistory::new(boot_id)
-        });
+        };
+        let history = history.unwrap_or_else(|| ClockHistory::new(boot_id));
         Self {
             system: SystemClock::new(),
             history,
@@ -89,14 +114,18 @@ impl Clock for TrackedClock {
 impl ClockRecorder {
     /// Records `tracked` in a locked data folder. The file is written before this returns, and then
     /// after each change of the history. A failed write is logged and tried again.
-    pub(crate) fn start(tracked: Arc<TrackedClock>, folder: &Path) -> io::Result<Self> {
-        let (mut saved, mut failing, path) = (None, false, folder.join(FILE));
+    pub(crate) fn start(
+        tracked: Arc<TrackedClock>,
+        folder: &Path,
+        faults: &DocumentFaults,
+    ) -> io::Result<Self> {
+        let files = faults.watch(Arc::new(DataFiles(folder.to_owned())));
+        let (mut saved, mut failing) = (None, false);
         let mut save = move |history: &ClockHistory| {
             let Some((json, version)) = history.serialize_if_changed(saved) else {
                 return;
             };
-            // After a power cut, the file has the old content or the new one.
-            match bridge_files::replace(&path, &json) {
+            match blocking(DOCUMENT.update(&*files, |_| (Some(json.clone()), ()))) {
                 Ok(()) => (saved, failing) = (Some(version), false),
                 Err(_) if failing => {}
                 Err(error) => {
@@ -133,6 +162,48 @@ impl Drop for ClockRecorder {
     }
 }
 
+impl DataFiles {
+    fn error(&self, action: &'static str, name: &str, error: &io::Error) -> StoreError {
+        StoreError::Io {
+            action,
+            place: self.0.join(name).display().to_string(),
+            error: error.to_string(),
+        }
+    }
+}
+
+impl StateStore for DataFiles {
+    fn load<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Option<String>, StoreError>> {
+        use io::ErrorKind::{NotADirectory, NotFound};
+        Box::pin(ready(match fs::read(self.0.join(name)) {
+            Ok(bytes) => Ok(Some(String::from_utf8_lossy(&bytes).into_owned())),
+            // If the folder is no folder, the start fails and says so.
+            Err(error) if matches!(error.kind(), NotFound | NotADirectory) => Ok(None),
+            Err(error) => Err(self.error("read", name, &error)),
+        }))
+    }
+
+    fn replace<'a>(
+        &'a self,
+        name: &'a str,
+        _: Option<&'a str>,
+        new: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<bool, StoreError>> {
+        let path = self.0.join(name);
+        let written = match new {
+            Some(new) => bridge_files::replace(&path, new.as_bytes()),
+            None => fs::remove_file(path),
+        };
+        let written = written.map_err(|error| self.error("write", name, &error));
+        Box::pin(ready(written.map(|()| true)))
+    }
+}
+
+/// The result of a call that uses only [`DataFiles`].
+fn blocking<T>(call: impl Future<Output = Result<T, StoreError>>) -> Result<T, StoreError> {
+    call.now_or_never().unwrap_or(Err(StoreError::Closed))
+}
+
 #[cfg(all(test, target_os = "linux"))]
 mod tests {
     use serde_json::Value;
@@ -143,9 +214,12 @@ mod tests {
     fn a_start_replaces_a_damaged_file_and_stores_the_jump_that_it_finds() {
         let folder = tempfile::tempdir().unwrap();
         let (folder, path) = (folder.path(), folder.path().join(FILE));
-        let run = || ClockRecorder::start(Arc::new(TrackedClock::open(folder)), folder).unwrap();
+        let faults = DocumentFaults::default();
+        let run =
+            || ClockRecorder::start(Arc::new(TrackedClock::open(folder)), folder, &faults).unwrap();
         fs::write(&path, "{").unwrap();
         drop(run());
+        assert!(faults.symptom().is_some());
         let mut behind: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
         behind["boot_time"] = (behind["boot_time"].as_i64().unwrap() - 6 * 3_600_000).into();
         fs::write(&path, behind.to_string()).unwrap();

@@ -5,7 +5,8 @@ use std::time::Duration;
 use std::{fs, io};
 
 use bridge_core::{
-    RetainedDigest, RetainedKey, RetainedOrigin, RetainedRecord, StateStore, TwoWayState,
+    Document, RetainedDigest, RetainedKey, RetainedOrigin, RetainedRecord, StateStore, Stored,
+    TwoWayState,
 };
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
@@ -17,7 +18,7 @@ use super::echoes::SessionRecords;
 /// message, and a CRC-32C. The digests have 8 bytes.
 const MAGIC: &[u8] = b"bridge-values-1\0";
 /// A JSON list with the digests of the contested topics. All sessions share it, so it stays.
-const CONTESTED: &str = "contested-topics";
+static CONTESTED: Document<Vec<u64>> = Document::json("contested-topics", 1);
 const STORE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Adds the messages in the file `sessions/ID.values` to the records, and removes the file when they are saved.
@@ -56,10 +57,10 @@ pub(crate) async fn take_values(records: &SessionRecords, path: &Path) {
 
 /// Adds the contested topics to the records. If the store fails, the next start tries again.
 pub(crate) async fn take_contested(records: &SessionRecords, store: &dyn StateStore) {
-    let Ok(Ok(Some(text))) = timeout(STORE_TIMEOUT, store.load(CONTESTED)).await else {
+    let Ok(Ok(Stored::Found(topics))) = timeout(STORE_TIMEOUT, CONTESTED.read(store)).await else {
         return;
     };
-    for topic in serde_json::from_str::<Vec<u64>>(&text).unwrap_or_default() {
+    for topic in topics {
         let session = records.session;
         records.update(RetainedKey { session, topic }, |state| {
             state.is_contested = true;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{BindingKey, StateStore, StoreError};
+use bridge_core::{BindingKey, Document, StateStore, StoreError, Stored};
 use bridge_trail::TrailPosition;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Mutex;
@@ -15,8 +15,8 @@ use super::reader::FAILURES;
 use crate::job::{JobId, JobOutcomes, JobState, JobStatus};
 use crate::{Control, ControlError, ControlShared};
 
-/// The name of the document: a JSON object with the record of each job, by its id.
-const DOCUMENT: &str = "resends";
+/// The record of each job, by its id.
+static DOCUMENT: Document<Records> = Document::json("resends", 1);
 /// How long a request to the store may take.
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// A running job changes its record at least this often.
@@ -152,8 +152,9 @@ impl ControlShared {
             return Ok(Default::default());
         };
         let load = async || {
-            let text = within_timeout(recorder.state().load(DOCUMENT)).await?;
-            Ok::<_, StoreError>(parse(text.as_deref()))
+            let stored = within_timeout(DOCUMENT.read(&**recorder.state())).await?;
+            // No resend can continue without its record.
+            Ok::<_, StoreError>(stored.or_if_unreadable(Records::new))
         };
         let mut records = load().await?;
         if !recorder.is_shared() || records.is_empty() {
@@ -243,23 +244,21 @@ impl RecordKeeper {
         let Some(state) = &self.state else {
             return Ok(true);
         };
-        let change = |text: Option<&str>| {
-            let mut records = parse(text);
-            if !is_expected(records.remove(&self.id).as_ref()) {
-                return (text.map(str::to_owned), false);
+        let change = |stored: Stored<Records>| {
+            // An unreadable document does not say that another run has taken the job.
+            let is_unreadable = matches!(stored, Stored::Unreadable);
+            let mut records = stored.or_if_unreadable(Records::new);
+            let replaces = is_unreadable || is_expected(records.get(&self.id));
+            if replaces {
+                match new {
+                    Some(new) => records.insert(self.id.clone(), new.clone()),
+                    None => records.remove(&self.id),
+                };
             }
-            records.extend(new.map(|new| (self.id.clone(), new.clone())));
-            let text = serde_json::to_string(&records).ok();
-            (text.filter(|_| !records.is_empty()), true)
+            ((!records.is_empty()).then_some(records), replaces)
         };
-        within_timeout(state.update(DOCUMENT, change)).await
+        within_timeout(DOCUMENT.update(&**state, change)).await
     }
-}
-
-/// A document that somebody has damaged counts as empty.
-fn parse(text: Option<&str>) -> Records {
-    text.and_then(|text| serde_json::from_str(text).ok())
-        .unwrap_or_default()
 }
 
 async fn within_timeout<T>(

@@ -4,19 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{BindingKey, QueueId, StateStore, StoreError};
+use bridge_core::{BindingKey, Document, QueueId, StateStore, StoreError, Stored};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Mutex, watch};
 use tokio::time::timeout;
-use tracing::error;
 
 use crate::RouteSpec;
 
-/// The name of the record in a [`StateStore`].
-const DOCUMENT: &str = "queues.json";
-/// The name of the document with the pauses in the store of the lease. It is a [`QueueRecord`]
-/// without reassigned queues.
-const PAIR_DOCUMENT: &str = "pauses.json";
+static DOCUMENT: Document<QueueRecord> = Document::json("queues.json", 1);
+/// The pauses in the store of the lease. This record has no reassigned queues.
+static PAIR_DOCUMENT: Document<QueueRecord> = Document::json("pauses.json", 1);
 /// How long a call waits for the store.
 const STORE_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long a start waits for a local disk. Only the record knows which bindings are paused.
@@ -24,7 +21,7 @@ const DISK_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The paused and the reassigned queues, by their keys in the store.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(default)]
+#[serde(default, deny_unknown_fields)]
 pub struct QueueRecord {
     paused: BTreeSet<String>,
     reassigned: BTreeMap<String, String>,
@@ -103,22 +100,6 @@ impl QueueRecord {
             }
             self.reassigned.remove(&queue);
         }
-    }
-
-    /// A damaged record counts as an empty one, because the bridge can always start (I34).
-    fn parse(text: Option<&str>) -> Self {
-        serde_json::from_str(text.unwrap_or("{}")).unwrap_or_else(|error| {
-            error!(
-                event = "queue_record_damaged",
-                %error,
-                "{DOCUMENT} or {PAIR_DOCUMENT} is damaged: pauses have ended, and reassigned queues are orphaned again"
-            );
-            Self::default()
-        })
-    }
-
-    fn to_text(&self) -> Option<String> {
-        (*self != Self::default()).then(|| serde_json::json!(self).to_string())
     }
 }
 
@@ -213,21 +194,23 @@ impl QueueRecorder {
         let sharing = async {
             let _one = pair.calling.lock().await;
             let pauses = self.pauses_to_save();
-            let update = pair.state.update(PAIR_DOCUMENT, |text| {
-                let mut record = QueueRecord::parse(text);
-                if text.is_none() {
-                    record.paused = self.recorded_pauses();
-                }
+            let update = PAIR_DOCUMENT.update(&*pair.state, |stored| {
+                let exists = matches!(stored, Stored::Found(_));
+                let mut record = match stored {
+                    Stored::Found(record) => record,
+                    Stored::Missing | Stored::Unreadable => QueueRecord {
+                        paused: self.recorded_pauses(),
+                        ..QueueRecord::default()
+                    },
+                };
                 for (queue, pause) in &pauses {
                     record.set_paused(queue, pause.paused);
                 }
                 // Keep the document even if it is empty. If it were missing, the next replica would
                 // create it from its outdated pauses.
-                let is_needed = text.is_some()
-                    || !pauses.is_empty()
-                    || (is_active && !record.paused.is_empty());
-                let text = is_needed.then(|| serde_json::json!(record).to_string());
-                (text, record.paused)
+                let is_needed =
+                    exists || !pauses.is_empty() || (is_active && !record.paused.is_empty());
+                (is_needed.then(|| record.clone()), record.paused)
             });
             let of_pair = update.await?;
             let mut unsaved = self.unsaved_pauses.lock();
@@ -260,14 +243,24 @@ impl QueueRecorder {
     /// Reads the record and gives the bindings of `routes` their queues, but writes nothing.
     ///
     /// # Errors
-    /// The store has failed or has not answered.
+    /// The store has failed or has not answered, or the record is unreadable.
     pub async fn read(
         &self,
         routes: &[RouteSpec],
         stored: &[BindingKey],
     ) -> Result<(), StoreError> {
         self.call(STORE_TIMEOUT, async {
-            let mut record = QueueRecord::parse(self.state.load(DOCUMENT).await?.as_deref());
+            let mut record = match DOCUMENT.read(&*self.state).await? {
+                Stored::Found(record) => record,
+                Stored::Missing => QueueRecord::default(),
+                Stored::Unreadable => {
+                    return Err(StoreError::Io {
+                        action: "read",
+                        place: format!("the document {DOCUMENT}"),
+                        error: "it is damaged, or a newer program has written it".to_owned(),
+                    });
+                }
+            };
             record.claim(routes, stored);
             Ok(record)
         })
@@ -319,13 +312,14 @@ impl QueueRecorder {
         edit: &(dyn Fn(&mut QueueRecord) + Sync),
     ) -> Result<QueueRecord, StoreError> {
         let pauses = self.pauses_to_save();
-        let update = self.state.update(DOCUMENT, |text| {
-            let mut record = QueueRecord::parse(text);
+        let update = DOCUMENT.update(&*self.state, |stored| {
+            let mut record = stored.or_if_unreadable(|| self.record());
             for (queue, pause) in &pauses {
                 record.set_paused(queue, pause.paused);
             }
             edit(&mut record);
-            (record.to_text(), record)
+            let is_needed = record != QueueRecord::default();
+            (is_needed.then(|| record.clone()), record)
         });
         let record = update.await?;
         let mut unsaved = self.unsaved_pauses.lock();

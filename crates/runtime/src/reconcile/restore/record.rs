@@ -7,13 +7,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Name, StateStore, StoreError};
+use bridge_core::{Document, Name, StateStore, StoreError};
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
-const DOCUMENT: &str = "restores.json";
+static DOCUMENT: Document<Stages> = Document::json("restores.json", 1);
+/// The key of the stage of all sources and destinations that have no entry.
+const OTHERS: &str = "*";
 /// How long a restore waits for the store.
 const STORE_TIMEOUT: Duration = Duration::from_secs(3);
+
+type Stages = BTreeMap<String, RestoreStage>;
 
 /// How far the latest restore from one source to one destination is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,28 +42,49 @@ impl RestoreRecord {
     }
 
     pub(super) async fn read(&self) -> Result<Option<RestoreStage>, StoreError> {
-        let text = in_time(self.store.load(DOCUMENT)).await?;
-        Ok(parse(text.as_deref()).remove(&self.key))
+        let stored = in_time(DOCUMENT.read(&*self.store)).await?;
+        let all = stored.or_if_unreadable(all_begun);
+        Ok(all.get(&self.key).or_else(|| all.get(OTHERS)).copied())
     }
 
     pub(super) async fn write(&self, stage: RestoreStage) -> Result<(), StoreError> {
-        let update = self.store.update(DOCUMENT, |text| {
-            let mut all = parse(text);
+        let update = DOCUMENT.update(&*self.store, |stored| {
+            let mut all = stored.or_if_unreadable(all_begun);
             all.insert(self.key.clone(), stage);
-            (Some(serde_json::json!(all).to_string()), ())
+            (Some(all), ())
         });
         in_time(update).await
     }
 }
 
-/// A damaged record counts as an empty one, because the bridge can always start (I34).
-fn parse(text: Option<&str>) -> BTreeMap<String, RestoreStage> {
-    let all = text.and_then(|text| serde_json::from_str(text).ok());
-    all.unwrap_or_default()
+/// Without the record, any restore may be unfinished. One restore too many only repeats retained messages.
+fn all_begun() -> Stages {
+    [(OTHERS.to_owned(), RestoreStage::Begun)].into()
 }
 
 async fn in_time<T>(call: impl Future<Output = Result<T, StoreError>>) -> Result<T, StoreError> {
     let after = STORE_TIMEOUT;
     let result = timeout(after, call).await;
     result.unwrap_or(Err(StoreError::Unanswered { after }))
+}
+
+#[cfg(test)]
+mod tests {
+    use bridge_core::MemoryState;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn i14_after_damage_each_restore_counts_as_begun_until_it_has_finished() {
+        let store = Arc::new(MemoryState::default());
+        let damaged = store.replace("restores.json", None, Some("{"));
+        assert!(damaged.await.unwrap());
+        let [a, b] = ["a", "b"].map(|name| Name::parse(name).unwrap());
+        let there = RestoreRecord::new(store.clone(), &a, &b);
+        let back = RestoreRecord::new(store, &b, &a);
+        assert_eq!(there.read().await, Ok(Some(RestoreStage::Begun)));
+        there.write(RestoreStage::Finished).await.unwrap();
+        assert_eq!(there.read().await, Ok(Some(RestoreStage::Finished)));
+        assert_eq!(back.read().await, Ok(Some(RestoreStage::Begun)));
+    }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{StateStore, StoreError};
+use bridge_core::{Document, StateStore, StoreError, Stored};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
@@ -12,8 +12,7 @@ use tracing::warn;
 use super::EventSource;
 use super::announcer::Announcement;
 
-/// The name of the record in a [`StateStore`].
-const DOCUMENT: &str = "announced-conditions.json";
+static DOCUMENT: Document<Record> = Document::json("announced-conditions.json", 1);
 /// How long a call to the store may take, and the time until the next one.
 const INTERVAL: Duration = Duration::from_secs(5);
 /// In a shared record, a process has ended if it has not renewed its entry for this long.
@@ -83,7 +82,9 @@ impl EventSource {
 impl RecordKeeper {
     async fn update(&mut self) -> Result<(), StoreError> {
         let session = self.source.settings.session_id.to_string();
-        let mut record = parse(self.store.load(DOCUMENT).await?.as_deref());
+        // Each process that still runs writes its entry again.
+        let stored = DOCUMENT.read(&*self.store).await?;
+        let mut record = stored.or_if_unreadable(Record::new);
         record.retain(|process, entry| *process != self.process && entry.session == session);
         self.others.retain(|process, (renewals, _)| {
             record
@@ -103,8 +104,8 @@ impl RecordKeeper {
         }
         self.renewals += u64::from(self.is_shared);
         let announcements = self.source.unfinished_announcements();
-        let change = |text: Option<&str>| {
-            let mut all = parse(text);
+        let change = |stored: Stored<Record>| {
+            let mut all = stored.or_if_unreadable(Record::new);
             all.retain(|process, _| *process != self.process && !record.contains_key(process));
             if !announcements.is_empty() {
                 let entry = ProcessEntry {
@@ -114,23 +115,8 @@ impl RecordKeeper {
                 };
                 all.insert(self.process.clone(), entry);
             }
-            (
-                (!all.is_empty()).then(|| serde_json::json!(all).to_string()),
-                (),
-            )
+            ((!all.is_empty()).then_some(all), ())
         };
-        self.store.update(DOCUMENT, change).await
+        DOCUMENT.update(&*self.store, change).await
     }
-}
-
-/// A damaged record counts as an empty one, because the bridge can always start (I34).
-fn parse(text: Option<&str>) -> Record {
-    serde_json::from_str(text.unwrap_or("{}")).unwrap_or_else(|error| {
-        warn!(
-            event = "announcements_not_recorded",
-            %error,
-            "{DOCUMENT} is damaged, so the conditions of an earlier run get no event for their end"
-        );
-        Record::new()
-    })
 }

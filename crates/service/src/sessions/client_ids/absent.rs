@@ -11,7 +11,7 @@ use bridge_core::{Name, StoreError, TopicFilter};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout};
 
-use super::{ClientIdRecorder, DOCUMENT, INTERVAL, RecordedClient, filters_of, parse, to_text};
+use super::{ClientIdRecorder, DOCUMENT, INTERVAL, RecordedClient, filters_of};
 use crate::config::Config;
 
 /// A drained session is drained again after a wait that doubles each time: a member without its
@@ -63,6 +63,12 @@ impl ClientIdRecorder {
         *seen = members.map(since).collect();
     }
 
+    /// The entries of the group at the latest update.
+    pub(super) fn known_members(&self) -> Vec<RecordedClient> {
+        let seen = self.seen.lock();
+        seen.iter().map(|(client, _)| client.clone()).collect()
+    }
+
     /// The members whose sessions this replica may drain now, with the settings of its own `session`.
     pub(crate) fn absent_members(&self, config: &Config, session: &Name) -> Vec<AbsentMember> {
         let seen = self.seen.lock();
@@ -106,13 +112,13 @@ impl ClientIdRecorder {
             ..member.0.clone()
         };
         let is_last = drain.is_drained && drain.attempts >= MAX_ATTEMPTS;
-        let update = self.state.update(DOCUMENT, |text| {
-            let mut all = parse(text);
-            let Some(at) = all.iter().position(|it| *it == member.0) else {
-                return (text.map(str::to_owned), false);
-            };
-            all.splice(at..=at, (!is_last).then(|| next.clone()));
-            (to_text(&all), true)
+        let update = DOCUMENT.update(&*self.state, |stored| {
+            let mut all = stored.or_if_unreadable(|| self.known_members());
+            let found = all.iter().position(|it| *it == member.0);
+            if let Some(at) = found {
+                all.splice(at..=at, (!is_last).then(|| next.clone()));
+            }
+            ((!all.is_empty()).then_some(all), found.is_some())
         });
         let is_recorded = timeout(INTERVAL, update).await;
         let is_recorded = is_recorded.unwrap_or(Err(StoreError::Unanswered { after: INTERVAL }))?;

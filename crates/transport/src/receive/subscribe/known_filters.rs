@@ -13,11 +13,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::pending;
-use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{StateStore, StoreError, TopicFilter};
+use bridge_core::{Document, StateStore, StoreError, Stored, TopicFilter};
 use bridge_transport_kit::SessionState;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
@@ -26,6 +25,8 @@ use tracing::warn;
 
 use crate::{DesiredSubscriptions, SessionConfig, SessionKind};
 
+/// Its name ends with a digest of the client id.
+static DOCUMENT: Document<FiltersByBroker> = Document::json("filters-", 1);
 /// How long a subscription waits for the store.
 const STORE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long it waits for the store of the other session mode, which rarely has a record.
@@ -55,8 +56,7 @@ enum Recorded {
 pub(in crate::receive) struct KnownFilters {
     config: Arc<SessionConfig>,
     state: SessionState,
-    /// The name of the document.
-    document: String,
+    document: Document<FiltersByBroker>,
     cache: Mutex<FilterCache>,
     /// Wakes [`Self::keep_adding`].
     changed: Notify,
@@ -82,7 +82,7 @@ impl KnownFilters {
     pub(in crate::receive) fn new(config: Arc<SessionConfig>, state: SessionState) -> Self {
         let digest = blake3::hash(config.client_id.as_bytes());
         Self {
-            document: format!("filters-{:.16}", digest.to_hex().as_str()),
+            document: DOCUMENT.with_suffix(format_args!("{:.16}", digest.to_hex().as_str())),
             config,
             state,
             cache: Mutex::default(),
@@ -113,13 +113,14 @@ impl KnownFilters {
             return;
         }
         let loaded = self.read(&*self.state.own, STORE_TIMEOUT).await;
-        let is_damaged = |error: &io::Error| error.kind() != io::ErrorKind::Other;
         // An ephemeral session rarely has a record, and must not wait for the store again.
         let is_final = self.config.kind == SessionKind::Ephemeral;
-        self.cache().is_current = is_final || loaded.as_ref().err().is_none_or(is_damaged);
+        self.cache().is_current = is_final || loaded.is_ok();
         match loaded {
-            Ok(by_broker) if by_broker.is_empty() => self.adopt().await,
-            Ok(mut by_broker) => {
+            Ok(Stored::Missing) => self.adopt().await,
+            // The filters that this process knows are all that is left.
+            Ok(Stored::Unreadable) => {}
+            Ok(Stored::Found(mut by_broker)) => {
                 let mut cache = self.cache();
                 cache.stored.clone_from(&by_broker);
                 // The broker may also have the filters that were requested while the store failed.
@@ -244,11 +245,16 @@ impl KnownFilters {
     }
 
     /// The entries of this session. Another session may have the same client id at other brokers.
-    async fn read(&self, store: &dyn StateStore, limit: Duration) -> io::Result<FiltersByBroker> {
-        let loaded = timeout(limit, store.load(&self.document)).await;
-        let loaded = loaded.unwrap_or(Err(StoreError::Unanswered { after: limit }));
-        let text = loaded.map_err(io::Error::other)?;
-        let mut all: FiltersByBroker = serde_json::from_str(text.as_deref().unwrap_or("{}"))?;
+    async fn read(
+        &self,
+        store: &dyn StateStore,
+        limit: Duration,
+    ) -> Result<Stored<FiltersByBroker>, StoreError> {
+        let loaded = timeout(limit, self.document.read(store)).await;
+        let loaded = loaded.unwrap_or(Err(StoreError::Unanswered { after: limit }))?;
+        let Stored::Found(mut all) = loaded else {
+            return Ok(loaded);
+        };
         let brokers: Vec<_> = self
             .config
             .brokers
@@ -256,7 +262,10 @@ impl KnownFilters {
             .map(ToString::to_string)
             .collect();
         all.retain(|key, _| brokers.contains(key) || *key == self.note_key());
-        Ok(all)
+        if all.is_empty() {
+            return Ok(Stored::Missing);
+        }
+        Ok(Stored::Found(all))
     }
 
     /// Takes over the record from before a change of the session mode.
@@ -265,11 +274,9 @@ impl KnownFilters {
             return;
         };
         // Ignore a failure here. The parts of the bridge that depend on this store report it.
-        let found = self
-            .read(&**other, OTHER_STORE_TIMEOUT)
-            .await
-            .unwrap_or_default();
-        if !found.is_empty() && self.save_all(found.clone()).await {
+        if let Ok(Stored::Found(found)) = self.read(&**other, OTHER_STORE_TIMEOUT).await
+            && self.save_all(found.clone()).await
+        {
             let ended = found.into_keys().map(|key| (key, FilterAudiences::new()));
             self.write(&**other, &ended.collect(), Recorded::Replace)
                 .await;
@@ -349,15 +356,13 @@ impl KnownFilters {
 
     async fn write(
         &self,
-        store: &(dyn StateStore + 'static),
+        store: &dyn StateStore,
         changes: &FiltersByBroker,
         recorded: Recorded,
     ) -> bool {
         let is_current = self.cache().is_current;
-        let update = store.update(&self.document, |text| {
-            // A damaged document was reported when it was read.
-            let all = text.and_then(|text| serde_json::from_str(text).ok());
-            let mut all: FiltersByBroker = all.unwrap_or_default();
+        let update = self.document.update(store, |stored| {
+            let mut all = stored.or_if_unreadable(|| self.cache().by_broker.clone());
             for (broker, filters) in changes {
                 let saved = all.entry(broker.clone()).or_default();
                 if recorded == Recorded::Keep {
@@ -371,8 +376,7 @@ impl KnownFilters {
                 saved.extend(filters.clone());
             }
             all.retain(|_, filters| !filters.is_empty());
-            let text = (!all.is_empty()).then(|| serde_json::json!(all).to_string());
-            (text, ())
+            ((!all.is_empty()).then_some(all), ())
         });
         let after = STORE_TIMEOUT;
         let written = timeout(after, update).await;
@@ -396,7 +400,7 @@ impl KnownFilters {
         written.is_ok()
     }
 
-    fn log_forgotten(&self, error: &io::Error) {
+    fn log_forgotten(&self, error: &StoreError) {
         if std::mem::replace(&mut self.cache().logged_unread, true) {
             return;
         }
@@ -474,9 +478,9 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn i25_a_damaged_record_is_ignored_and_replaced() {
+    async fn i25_a_damaged_record_is_replaced() {
         let state = SessionState::default();
-        let document = loaded(config("a", "a"), &state).await.document;
+        let document = loaded(config("a", "a"), &state).await.document.to_string();
         let damaged = state.own.replace(&document, None, Some("garbage"));
         assert!(damaged.await.unwrap());
         let known = loaded(config("a", "a"), &state).await;

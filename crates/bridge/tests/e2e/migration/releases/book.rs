@@ -214,7 +214,8 @@ async fn the_books_of_earlier_releases_still_work_but_for_the_listed_breaks() {
 
 #[test]
 fn each_break_has_a_gain_and_an_upgrade_step_in_the_changelog() {
-    let changelog = include_str!("../../../../../../CHANGELOG.md");
+    let changelog = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../CHANGELOG.md");
+    let changelog = fs::read_to_string(changelog).unwrap();
     let (since, _) = changelog.split_once(&format!("\n## {FIRST} ")).unwrap();
     for change in BREAKS {
         assert!(!change.gain.is_empty() && !change.step.is_empty());

@@ -56,4 +56,14 @@ pub(super) const BREAKS: &[Break] = &[
         gain: "a power cut during an outage costs fewer messages",
         step: "`max_sync_delay: 1s`",
     },
+    Break {
+        error: None,
+        gain: "one log event and one condition report each unreadable document",
+        step: "use `document_unreadable`",
+    },
+    Break {
+        error: None,
+        gain: "a loss at a Mosquitto is noticed without a setting",
+        step: "let the bridge read `$SYS/broker/publish/messages/dropped`",
+    },
 ];
