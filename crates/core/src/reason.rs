@@ -163,10 +163,12 @@ pub enum Reason {
     DestinationFailed,
     /// The route unpacks bundles, and this message is not a valid one.
     InvalidBundle,
+    /// No route takes the topic of the message, or the message is not valid MQTT.
+    Unrouted,
 }
 
 /// The names of all reasons that are not reason codes of a broker. A new reason needs a line here.
-const LOCAL: [(Reason, &str); 18] = [
+const LOCAL: [(Reason, &str); 19] = [
     // The broker's code 0x95 has the same name on purpose: cause and remedy are the same.
     (Reason::PacketTooLarge, "packet_too_large"),
     (Reason::TopicInvalid, "topic_invalid"),
@@ -186,6 +188,7 @@ const LOCAL: [(Reason, &str); 18] = [
     (Reason::Refused(Refusal::Rejected), "rejected"),
     (Reason::DestinationFailed, "destination_failed"),
     (Reason::InvalidBundle, "invalid_bundle"),
+    (Reason::Unrouted, "unrouted"),
 ];
 
 impl Reason {

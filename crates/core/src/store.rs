@@ -277,6 +277,8 @@ pub enum MessageStage {
     BeforeSteps,
     /// It is a bundle that could not be unpacked, and is never sent.
     InvalidBundle,
+    /// No route took it. It goes through the steps, and is sent, only if the route of its binding takes it now.
+    Unrouted,
 }
 
 impl MessageStage {

@@ -39,6 +39,9 @@ pub enum InvalidTopic {
 }
 
 impl Topic {
+    /// How the topic of a received message begins if that message is not valid MQTT. No wildcard matches it.
+    pub const INVALID_PREFIX: &str = "$invalid/";
+
     /// Parses and checks a topic name.
     ///
     /// # Errors

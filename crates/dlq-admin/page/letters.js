@@ -33,6 +33,7 @@ const REASONS = [
 	'binding_removed',
 	'too_many_hops',
 	'invalid_bundle',
+	'unrouted',
 	'forbidden',
 	'not_found',
 	'too_large',

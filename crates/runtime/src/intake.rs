@@ -6,6 +6,7 @@ mod retained_order;
 mod route_table;
 mod steps;
 mod timers;
+mod unrouted;
 
 use std::collections::VecDeque;
 use std::pin::{Pin, pin};
@@ -402,8 +403,9 @@ impl Intake {
     ) {
         let topic = &delivery.message.topic;
         let mut bindings = routes.bindings_for(bundle.as_ref().map_or(topic, |it| &it.topic));
+        let is_unpacked = bundle.is_some();
         let plain;
-        if bundle.is_some() {
+        if is_unpacked {
             routes.keep_unpacking(topic, &mut bindings);
             // Each dropped message adds a record to the trail. Those of a bundle are not slowed by
             // the network, so the intake has to wait for the trail (I30).
@@ -414,7 +416,7 @@ impl Intake {
                 self.open_bundle(routes, delivery, &mut bindings, &mut share, &mut state.debt);
         }
         if let Some(delivery) = plain {
-            let receivers = self.take(routes, delivery, bindings, share, state);
+            let receivers = self.take(routes, (delivery, is_unpacked), bindings, share, state);
             state.fan_out = state.fan_out.max(receivers);
         }
     }
@@ -541,7 +543,7 @@ impl Intake {
     fn take(
         &self,
         routes: &RouteTable,
-        delivery: Delivery,
+        (delivery, is_unpacked): (Delivery, bool),
         mut bindings: Vec<Arc<RunningBinding>>,
         mut share: OwnedSemaphorePermit,
         state: &mut IntakeState,
@@ -558,15 +560,11 @@ impl Intake {
             drop(share.split(surplus));
         }
         let id = self.new_id(delivery.received);
-        if bindings.is_empty() {
-            self.metrics.unrouted.inc();
-            let message = &delivery.message;
-            routes.report_unrouted(&message.topic);
-            let (topic, size) = (message.topic.clone(), message.payload.len() as u64);
-            let record = || self.discard_record(id, topic, size, DiscardReason::Unrouted);
-            let key = routes.trail_key.clone();
-            self.trail.with_key(key).record(message, record);
-        }
+        let keepers = if bindings.is_empty() {
+            self.report_unrouted(routes, &delivery, id, is_unpacked)
+        } else {
+            &[]
+        };
         let may_be_repeated = || routes.may_double(&bindings) || !self.source.marks_redeliveries();
         let kind = match delivery.replay {
             Some(_) => StepArrivalKind::Replayed,
@@ -609,6 +607,11 @@ impl Intake {
         }
         if let Some((session, kind)) = archived_as {
             self.trail.archive().keep(&stored, session, kind);
+        }
+        if !keepers.is_empty() {
+            let tokens = settlement::tokens(delivery.acknowledge, share, keepers.len(), &urgency);
+            unrouted::keep(&stored, keepers, tokens);
+            return keepers.len();
         }
         if routes.has_steps && bindings.iter().any(|it| routes.steps_of(it).is_some()) {
             let sync_group = routes.states().next().and_then(|_| state.sync_groups.end());

@@ -41,10 +41,6 @@ pub struct SessionStats {
     pub destination_dropped: u64,
     /// Connections that were ended because a PUBLISH was not answered in time.
     pub answer_timeouts: u64,
-    /// Messages with an invalid topic; acknowledged and dropped.
-    pub invalid_topics: u64,
-    /// Messages with an invalid text in their properties (MQTT 5 §1.5.4); acknowledged and dropped.
-    pub invalid_properties: u64,
     /// Further copies of messages that match overlapping subscriptions; acknowledged and dropped.
     pub overlap_copies: u64,
     /// Messages of this session that came back because of `ordered_by`; acknowledged and dropped.

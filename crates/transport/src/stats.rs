@@ -141,8 +141,6 @@ counters!(
     broker_dropped,
     destination_dropped,
     answer_timeouts,
-    invalid_topics,
-    invalid_properties,
     overlap_copies,
     echoes,
     too_large,

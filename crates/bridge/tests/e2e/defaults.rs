@@ -143,3 +143,28 @@ async fn i43_a_flood_of_failed_steps_neither_pushes_out_a_refusal_nor_holds_up_t
     assert_eq!(list["dead_letters"].as_array().unwrap().len(), 20);
     env.until_status("has no room for more dead letters").await;
 }
+
+#[tokio::test]
+async fn i43_the_backlog_of_an_earlier_filter_is_kept_until_the_route_takes_it_again() {
+    let mut env = Fixture::start(|config| {
+        config
+            .topics(&["new/#", "old/#"])
+            .route("steps: [{ transform: '. + 100' }]")
+    })
+    .await;
+    let mut subscriber = env.subscriber().await;
+    env.stop().await;
+    env.publish((0..5).map(|n| RawPublish::new("old/1", n.to_string())))
+        .await;
+    env.replace("old/#", "other/#");
+    env.start_again().await;
+    env.until("they are kept", |it| it.dead_letters == 5).await;
+
+    env.stop().await;
+    env.replace("other/#", "old/#");
+    env.start_again().await;
+    env.run("dead-letters redrive --reason unrouted --yes").await;
+    let arrived = subscriber.collect(5, TIMEOUT).await.unwrap();
+    let texts: Vec<_> = arrived.iter().map(RawPublish::text).collect();
+    assert_eq!(texts, ["100", "101", "102", "103", "104"]);
+}

@@ -96,7 +96,7 @@ pub struct DeadLetterDetail {
     /// The MQTT 5 properties.
     pub properties: PropertiesView,
     /// `before_steps` if a redrive runs the steps, `invalid_bundle` for a bundle that could not be
-    /// unpacked. Absent if the message can be sent as it is.
+    /// unpacked, `unrouted` if no route took it. Absent if the message can be sent as it is.
     #[schema(value_type = Option<String>)]
     #[serde(default, skip_serializing_if = "MessageStage::is_ready")]
     pub stage: MessageStage,

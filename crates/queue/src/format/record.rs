@@ -358,6 +358,7 @@ const fn encode_reason(reason: Reason) -> [u8; 2] {
         Reason::DestinationFailed => [16, 0],
         Reason::InvalidBundle => [17, 0],
         Reason::SuspectedTooLarge => [18, 0],
+        Reason::Unrouted => [19, 0],
     }
 }
 

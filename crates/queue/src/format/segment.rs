@@ -11,7 +11,7 @@ use bridge_core::codec::ByteReader;
 /// The first bytes of every segment.
 pub(crate) const MAGIC: [u8; 8] = *b"BRDGJRNL";
 /// The version that this code writes, and the newest that it can read.
-pub(crate) const VERSION: u16 = 5;
+pub(crate) const VERSION: u16 = 6;
 /// The length of one copy of the header.
 pub(crate) const HEADER: usize = 38;
 /// The offset of the second copy of the header.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bridge_core::{
     BindingKey, FilterTrie, Message, Name, RecordSequence, RetainedKey, RetainedRecords,
-    RetainedReplay, SourceExchange, StepArrivalKind, StoredMessage, Timestamp, Topic,
+    RetainedReplay, SourceExchange, StepArrivalKind, StoredMessage, Timestamp, Topic, TopicFilter,
 };
 use bridge_trail::{ReceiveKind, TrailKey};
 
@@ -303,11 +303,20 @@ impl RouteTable {
         self.unpacks && routes.any(|route| !route.unpack.is_empty())
     }
 
-    /// Reports a message that no route takes, unless the file leaves its topic out with `except`.
-    pub(super) fn report_unrouted(&self, topic: &Topic) {
-        if self.exceptions.matching(topic).is_empty() {
-            self.unrouted.add(&self.session, topic);
+    /// Reports a message that no route takes, and returns the bindings that keep it as a dead letter: those of
+    /// the route whose filter is most like its topic. None keeps a topic that `except` leaves out.
+    pub(super) fn report_unrouted(&self, topic: &Topic) -> &[Arc<RunningBinding>] {
+        if !self.exceptions.matching(topic).is_empty() {
+            return &[];
         }
+        self.unrouted.add(&self.session, topic);
+        // Of equal routes, `max_by_key` takes the last one.
+        let routes = self.routes.iter().rev().filter(|(_, fed)| !fed.is_empty());
+        let nearest = routes.max_by_key(|(route, _)| {
+            let levels = route.filters().map(|filter| matching_levels(filter, topic));
+            (!route.retired, levels.max())
+        });
+        nearest.map_or_default(|(_, bindings)| bindings.as_slice())
     }
 
     /// While a route moves, clears the retain flag of a message from the old session if the new
@@ -419,4 +428,12 @@ impl RouteTable {
 /// The key of a topic that `binding` has got from the new session of a move.
 fn moved_key(new_session: &Name, binding: &RunningBinding, topic: &Topic) -> RetainedKey {
     RetainedKey::new(&format!("{new_session} {}", binding.queue_key), topic)
+}
+
+/// How many of the first levels of `topic` match `filter`. An invalid message counts with its own topic.
+fn matching_levels(filter: &TopicFilter, topic: &Topic) -> usize {
+    let text = topic.as_str();
+    let levels = text.strip_prefix(Topic::INVALID_PREFIX).unwrap_or(text).split('/');
+    let pairs = filter.levels().zip(levels);
+    pairs.take_while(|(wanted, level)| wanted == level || matches!(*wanted, "+" | "#")).count()
 }

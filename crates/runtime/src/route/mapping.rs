@@ -53,6 +53,10 @@ pub(crate) fn outgoing(
             why.to_owned(),
         ));
     }
+    if stored.stage == MessageStage::Unrouted {
+        let why = "not sent: the route of this binding does not take its topic";
+        return Err(MappingError::Template(Reason::Unrouted, why.to_owned()));
+    }
     match stored.message.expiry_left(stored.received, now) {
         Expiry::Never => {}
         Expiry::In(seconds) => properties.message_expiry = Some(seconds),

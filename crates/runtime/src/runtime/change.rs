@@ -85,12 +85,14 @@ impl Runtime {
                 .states
                 .extend(state.clone().map(|state| (route.clone(), state)));
             let steps = RouteSteps::new(route, first.and_then(|binding| binding.steps()), state);
+            let shared = Arc::new(route.clone());
             for (index, (key, spec)) in route.keys().zip(&route.bindings).enumerate() {
                 if let Some(sink) = sinks.get(&spec.sink) {
                     let config = LaneConfig {
                         metrics: self.overview.metrics.binding(&key),
                         key,
                         spec: spec.clone(),
+                        route: Some(shared.clone()),
                         mode: route.mode,
                         steps: steps.clone().map(|route| BindingSteps { route, index }),
                         backoff: self.backoff,

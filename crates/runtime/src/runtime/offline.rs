@@ -93,6 +93,7 @@ impl OfflineRuntime {
             for spec in &route.bindings {
                 let key = BindingKey::new(route.name.clone(), spec.name.clone());
                 let config = LaneConfig {
+                    route: None,
                     steps: None,
                     metrics: metrics.binding(&key),
                     key,

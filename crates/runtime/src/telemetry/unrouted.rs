@@ -22,9 +22,7 @@ impl UnroutedMessages {
     pub(crate) fn symptoms(&self) -> Vec<Symptom> {
         let all = self.0.lock();
         let symptoms = all.iter().map(|(session, (count, topic))| {
-            let summary = format!(
-                "messages of source {session} were dropped, because no route takes their topics"
-            );
+            let summary = format!("no route takes the topics of some messages of source {session}");
             Symptom::new(ConditionType::MessagesUnrouted, summary)
                 .because(format!(
                     "{count} since the start, the latest on {}",

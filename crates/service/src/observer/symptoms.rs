@@ -30,10 +30,6 @@ pub(crate) fn losses(session: &Name, stats: &SessionStats) -> impl Iterator<Item
         ),
         (stats.too_large, "messages larger than max_packet_size"),
         (
-            stats.invalid_topics + stats.invalid_properties,
-            "messages with an invalid topic or property",
-        ),
-        (
             stats.dropped_qos0,
             "messages of QoS 0 without room in the bridge",
         ),

@@ -145,8 +145,6 @@ impl Samples {
                     ("too_large", stats.too_large),
                     ("overflow", stats.dropped_overflow),
                     ("qos0_overflow", stats.dropped_qos0),
-                    ("invalid_topic", stats.invalid_topics),
-                    ("invalid_properties", stats.invalid_properties),
                 ][..],
             ),
             (

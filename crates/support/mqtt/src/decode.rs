@@ -42,7 +42,7 @@ pub struct Decoder {
     has_connack: bool,
     /// The CONNECT had an Authentication Method.
     expects_auth: bool,
-    aliases: HashMap<u16, Result<Topic, UnusableMessage>>,
+    aliases: HashMap<u16, Topic>,
     ignored_errors: u64,
 }
 
@@ -204,27 +204,23 @@ impl Decoder {
             let mut all = PropertyIter::split(&mut rest);
             sound = read(&mut all, &mut properties, &mut alias, &mut ids) && !all.is_malformed;
         }
-        let topic = self.topic(topic, alias)?;
+        let mut topic = self.topic(topic, alias)?;
+        if !sound && !topic.as_str().starts_with(Topic::INVALID_PREFIX) {
+            topic = invalid_topic(topic.as_str().as_bytes())?;
+        }
         let read = packet.len() - rest.0.len();
         packet.advance(read);
-        let content = topic.and_then(|topic| {
-            let message = Message {
-                topic,
-                // The slice also keeps the topic and the properties, which must not count much.
-                payload: if has_own_buffer && packet.len() >= read * 8 {
-                    packet
-                } else {
-                    Bytes::copy_from_slice(&packet)
-                },
-                qos,
-                retain: first & 1 == 1,
-                properties,
-            };
-            if sound {
-                Ok(message)
+        let content = Ok(Message {
+            topic,
+            // The slice also keeps the topic and the properties, which must not count much.
+            payload: if has_own_buffer && packet.len() >= read * 8 {
+                packet
             } else {
-                Err(UnusableMessage::InvalidProperties)
-            }
+                Bytes::copy_from_slice(&packet)
+            },
+            qos,
+            retain: first & 1 == 1,
+            properties,
         });
         Ok(Packet::Publish(Publish {
             packet_id,
@@ -240,15 +236,15 @@ impl Decoder {
         &mut self,
         text: &[u8],
         alias: Option<u16>,
-    ) -> Result<Result<Topic, UnusableMessage>, ProtocolViolation> {
+    ) -> Result<Topic, ProtocolViolation> {
         let Some(alias) = alias else {
-            return Ok(Topic::from_bytes(text).map_err(|_| UnusableMessage::InvalidTopic));
+            return Topic::from_bytes(text).or_else(|_| invalid_topic(text));
         };
         if text.is_empty() {
             let known = self.aliases.get(&alias).cloned();
             return known.ok_or(ProtocolViolation::UnknownAlias { alias });
         }
-        let topic = Topic::from_bytes(text).map_err(|_| UnusableMessage::InvalidTopic);
+        let topic = Topic::from_bytes(text).or_else(|_| invalid_topic(text))?;
         if alias <= MAX_TOPIC_ALIASES {
             self.aliases.insert(alias, topic.clone());
         }
@@ -283,10 +279,7 @@ impl Decoder {
                 None => {}
             }
         }
-        let topic = match self.topic(text, alias)? {
-            Ok(topic) => topic.as_str().to_owned(),
-            Err(_) => lossy_text(text, &mut false),
-        };
+        let topic = self.topic(text, alias)?.to_string();
         input.advance(come);
         self.skip = size - come;
         Ok(Some(Packet::Publish(Publish {
@@ -568,6 +561,15 @@ impl PacketType {
             Self::ClientOnly(name) => name,
         }
     }
+}
+
+/// The topic for a message whose topic or properties are not valid. No route takes it, so the bridge keeps the
+/// message as a dead letter. It shows the first bytes of `text`, with `\xNN` for those that are not plain.
+fn invalid_topic(text: &[u8]) -> Result<Topic, ProtocolViolation> {
+    const SHOWN_BYTES: usize = 1_024;
+    let shown = text.get(..SHOWN_BYTES).unwrap_or(text).escape_ascii().to_string();
+    let shown = shown.replace('+', "\\x2b").replace('#', "\\x23");
+    Topic::parse(&format!("{}{shown}", Topic::INVALID_PREFIX)).map_err(|_| MALFORMED_PUBLISH)
 }
 
 #[cfg(test)]

@@ -78,12 +78,6 @@ pub struct Publish {
 /// Why a received message cannot be used.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, thiserror::Error)]
 pub enum UnusableMessage {
-    /// The topic is not valid.
-    #[error("its topic is not valid")]
-    InvalidTopic,
-    /// A property cannot be read, or contains an invalid text, MQTT 5 §1.5.4.
-    #[error("a property is not valid")]
-    InvalidProperties,
     /// The message is larger than the client accepts; the broker was not told this limit.
     #[error("it has {size} bytes")]
     TooLarge {

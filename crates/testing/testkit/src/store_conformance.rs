@@ -11,8 +11,8 @@ use std::sync::Arc;
 
 use bridge_core::{
     Message, MessageStage, Move, MoveResult, OriginalRef, PayloadFormat, Placement, Properties,
-    PutTarget, QoS, Quantity, ReadLimit, RedriveOrigin, Seq, StepId, Store, StoreFuture, Topic,
-    View,
+    PutTarget, QoS, Quantity, ReadLimit, RedriveOrigin, Seq, StepId, Store, StoreFuture,
+    StoredMessage, Topic, View,
 };
 use futures_executor::block_on;
 
@@ -159,7 +159,11 @@ pub fn a_message_comes_back_as_it_was(test: &mut dyn StoreUnderTest) {
     }));
     empty.message.payload = vec![].into();
     empty.message.qos = QoS::AtMostOnce;
-    let expected = [Arc::new(stored), Arc::new(empty)];
+    let unrouted = |it: &StoredMessage| StoredMessage {
+        stage: MessageStage::Unrouted,
+        ..it.clone()
+    };
+    let expected = [unrouted(&message(3)), unrouted(&empty), stored, empty].map(Arc::new);
     for stored in &expected {
         block_on(store.put(stored.clone(), vec![queue("a")])).unwrap();
     }

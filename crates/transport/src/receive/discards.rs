@@ -43,14 +43,9 @@ impl DiscardQueue {
     }
 
     pub(super) fn push(&self, why: &UnusableMessage, received: Timestamp) {
-        let (reason, topic, size) = match why {
-            UnusableMessage::InvalidTopic => (DiscardReason::InvalidTopic, None, 0),
-            UnusableMessage::InvalidProperties => (DiscardReason::InvalidProperties, None, 0),
-            UnusableMessage::TooLarge { topic, size } => {
-                (DiscardReason::TooLarge, Topic::parse(topic).ok(), *size)
-            }
-        };
-        self.add(reason, topic, size as u64, received);
+        let UnusableMessage::TooLarge { topic, size } = why;
+        let topic = Topic::parse(topic).ok();
+        self.add(DiscardReason::TooLarge, topic, *size as u64, received);
     }
 
     /// Adds a second copy of a message.

@@ -67,8 +67,6 @@ pub(super) struct DeliveryHandler {
     overflows: bool,
     has_sent_connect: bool,
     logged_overflow: bool,
-    logged_invalid_topic: bool,
-    logged_invalid_properties: bool,
     logged_too_large: bool,
 }
 
@@ -90,8 +88,6 @@ impl DeliveryHandler {
             overflows: false,
             has_sent_connect: false,
             logged_overflow: false,
-            logged_invalid_topic: false,
-            logged_invalid_properties: false,
             logged_too_large: false,
         }
     }
@@ -186,39 +182,13 @@ impl DeliveryHandler {
         }
     }
 
-    /// Counts a message that was acknowledged but cannot be used, and logs the first one of each
-    /// kind.
+    /// Counts a message that was acknowledged but cannot be used, and logs the first one.
     fn discard(&mut self, why: &UnusableMessage) {
         let (config, counters) = (&self.session.config, &self.session.counters);
         self.reception
             .discards
             .push(why, self.reception.clock.wall());
-        match why {
-            UnusableMessage::InvalidTopic => {
-                counters.invalid_topics.add(1);
-                if !std::mem::replace(&mut self.logged_invalid_topic, true) {
-                    warn!(
-                        event = "invalid_topic_received",
-                        session = %config.name,
-                        broker = %config.brokers,
-                        "the broker sent a message with an invalid topic; such messages are \
-                         acknowledged, counted and dropped"
-                    );
-                }
-            }
-            UnusableMessage::InvalidProperties => {
-                counters.invalid_properties.add(1);
-                if !std::mem::replace(&mut self.logged_invalid_properties, true) {
-                    warn!(
-                        event = "invalid_properties_received",
-                        session = %config.name,
-                        broker = %config.brokers,
-                        "the broker sent a message with an invalid text in its properties; such \
-                         messages are acknowledged, counted and dropped"
-                    );
-                }
-            }
-            UnusableMessage::TooLarge { topic, size } => {
+        let UnusableMessage::TooLarge { topic, size } = why;
                 counters.too_large.add(1);
                 if !std::mem::replace(&mut self.logged_too_large, true) {
                     error!(
@@ -233,8 +203,6 @@ impl DeliveryHandler {
                          max_packet_size to forward them"
                     );
                 }
-            }
-        }
     }
 }
 

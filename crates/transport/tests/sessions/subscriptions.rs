@@ -129,7 +129,7 @@ fn with_topic(topic: &[u8], qos: u8, id: u16) -> Vec<u8> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_invalid_topic_is_acknowledged_in_its_turn_counted_and_set_aside() {
+async fn an_invalid_topic_is_replaced_and_acknowledged_in_its_turn() {
     let broker = ScriptedBroker::in_memory(|mut connection| async move {
         connection.accept(&[]).await;
         let subscribe = connection.expect_subscribe().await;
@@ -152,6 +152,10 @@ async fn an_invalid_topic_is_acknowledged_in_its_turn_counted_and_set_aside() {
     });
     let reader = reader(config(broker.port(), "r"), "t");
     assert_eq!(take(&reader).await.payload, "before");
+    for shown in [r"a\x00b", r"a/\x23", r"\xc3(", ""] {
+        let topic = take(&reader).await.topic;
+        assert_eq!(topic.as_str(), format!("$invalid/{shown}"));
+    }
     assert_eq!(take(&reader).await.payload, "after");
     wait_until("all is acknowledged", DEADLINE, || {
         let acks = broker.packets();
@@ -161,7 +165,6 @@ async fn an_invalid_topic_is_acknowledged_in_its_turn_counted_and_set_aside() {
             == 6
     })
     .await;
-    assert_eq!(reader.stats().invalid_topics, 4);
     assert_eq!(broker.connections(), 1);
     reader.close().await;
 }

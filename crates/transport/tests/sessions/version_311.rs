@@ -150,6 +150,7 @@ async fn what_is_too_large_is_acknowledged_counted_and_does_not_come_again() {
     settings.max_packet_size = 1000;
     let reader = reader(settings, "t");
     assert_eq!(take(&reader).await.payload, "before");
+    assert_eq!(take(&reader).await.topic.as_str(), r"$invalid/a/\x23");
     assert_eq!(take(&reader).await.payload, "after");
     wait_until("all is acknowledged", DEADLINE, || {
         let acks = broker.packets();
@@ -158,7 +159,7 @@ async fn what_is_too_large_is_acknowledged_counted_and_does_not_come_again() {
     })
     .await;
     let stats = reader.stats();
-    assert_eq!((stats.too_large, stats.invalid_topics), (3, 1));
+    assert_eq!(stats.too_large, 3);
     assert_eq!(broker.connections(), 1);
     reader.close().await;
 }

@@ -240,8 +240,7 @@ fn publish_bytes(id: u16, topic: &[u8], payload: &[u8]) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn a_message_with_an_invalid_topic_is_discarded_and_later_ones_arrive() {
-    const INVALID: &str = r#"bridge_session_dropped_total{reason="invalid_topic"}"#;
+async fn i43_a_message_with_an_invalid_topic_is_a_dead_letter_and_later_ones_arrive() {
     const BROKEN: [&[u8]; 6] = [
         b"nul\0nul",
         b"not/\xC3\x28/utf-8",
@@ -273,6 +272,10 @@ async fn a_message_with_an_invalid_topic_is_discarded_and_later_ones_arrive() {
     assert_eq!(arrived.len(), 1);
     assert_eq!(arrived[0].publish.topic, "fine");
     assert_eq!(arrived[0].publish.payload, payload);
-    assert_eq!(env.of_session(INVALID, "plant").await, 6);
+    assert_eq!(env.drained(7).await.dead_letters, 6);
+    // No filter matches their topics, so a redrive sends nothing.
+    env.run("dead-letters redrive --reason unrouted --yes").await;
+    assert_eq!(env.drained(7).await.dead_letters, 6);
+    assert_eq!(env.destination.publishes().len(), 1);
     assert_eq!(env.source.connections(), 1, "no loop of reconnects");
 }

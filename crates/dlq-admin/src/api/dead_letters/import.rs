@@ -222,6 +222,7 @@ impl ImportLine {
                 stage: self.stage.unwrap_or(match reason {
                     Reason::StepFailed => MessageStage::BeforeSteps,
                     Reason::InvalidBundle => MessageStage::InvalidBundle,
+                    Reason::Unrouted => MessageStage::Unrouted,
                     _ => MessageStage::Ready,
                 }),
                 session: field("session", &self.session, name)?,

@@ -9,7 +9,7 @@ use tokio_postgres::Error;
 use super::retained;
 
 /// Each migration, after the one with the number before it. The first one has the number 1.
-const MIGRATIONS: [&[SchemaChange]; 3] = [
+const MIGRATIONS: [&[SchemaChange]; 4] = [
     // 1: version 0.1.0
     &[
         SchemaChange::Tables("bridge_schema", include_str!("migrations/1-queue.sql")),
@@ -23,6 +23,8 @@ const MIGRATIONS: [&[SchemaChange]; 3] = [
         SchemaChange::RetainedRecords,
         SchemaChange::Once(include_str!("migrations/3-owner.sql")),
     ],
+    // 4: the same tables, but dead letters can have the reason and the stage `unrouted`.
+    &[],
 ];
 
 /// The number of the latest migration.

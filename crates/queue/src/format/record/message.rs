@@ -75,6 +75,10 @@ const OWN_TIME: u8 = 0b0000_0010;
 const EMITTED: u8 = 0b0000_0100;
 /// The own time is not a whole millisecond: a u32 with the further nanoseconds follows it.
 const OWN_NANOS: u8 = 0b0000_1000;
+/// The message has no original, and this byte only has the stage.
+const ONLY_STAGE: u8 = 0b0001_0000;
+/// This stage fits only into that byte.
+const UNROUTED: u8 = BEFORE_STEPS | INVALID_BUNDLE;
 
 /// Appends a message. The payload comes last and has no length field.
 pub(crate) fn encode_message(out: &mut Vec<u8>, stored: &StoredMessage) {
@@ -86,8 +90,12 @@ pub(crate) fn encode_message(out: &mut Vec<u8>, stored: &StoredMessage) {
     out.extend_from_slice(&stored.id.to_bytes());
     let has_properties = *properties != Properties::default();
     let flag = |set: bool, bit: u8| if set { bit } else { 0 };
-    let stage = flag(stored.stage == MessageStage::BeforeSteps, BEFORE_STEPS)
-        | flag(stored.stage == MessageStage::InvalidBundle, INVALID_BUNDLE);
+    let stage = match stored.stage {
+        MessageStage::Ready => 0,
+        MessageStage::BeforeSteps => BEFORE_STEPS,
+        MessageStage::InvalidBundle => INVALID_BUNDLE,
+        MessageStage::Unrouted => UNROUTED,
+    };
     out.push(
         message.qos as u8
             | flag(message.retain, RETAIN)
@@ -124,6 +132,8 @@ pub(crate) fn encode_message(out: &mut Vec<u8>, stored: &StoredMessage) {
         if let Some(step) = original.emitted_by {
             put_short(out, step.to_string().as_bytes());
         }
+    } else if stage == UNROUTED {
+        out.push(stage | ONLY_STAGE);
     }
     put_short(out, stored.session.as_str().as_bytes());
     put_long(out, message.topic.as_str().as_bytes());
@@ -171,7 +181,8 @@ pub(crate) fn decode_message(bytes: &[u8]) -> Result<StoredMessage, DecodeError>
         stage: match stage & (BEFORE_STEPS | INVALID_BUNDLE) {
             0 => MessageStage::Ready,
             BEFORE_STEPS => MessageStage::BeforeSteps,
-            _ => MessageStage::InvalidBundle,
+            INVALID_BUNDLE => MessageStage::InvalidBundle,
+            _ => MessageStage::Unrouted,
         },
         session,
         received,
@@ -201,7 +212,11 @@ fn decode_original(
     if flags & ORIGINAL != ORIGINAL {
         return Ok((flags, None));
     }
-    let (flags, id) = (reader.u8()?, MessageId::from_bytes(reader.array()?));
+    let flags = reader.u8()?;
+    if flags & ONLY_STAGE != 0 {
+        return Ok((flags, None));
+    }
+    let id = MessageId::from_bytes(reader.array()?);
     let key = str::from_utf8(reader.short()?).map_err(|_| DecodeError("a key is not UTF-8"))?;
     let time = (flags & OWN_TIME != 0).then(|| reader.u64()).transpose()?;
     let nanos = (flags & OWN_NANOS != 0).then(|| reader.u32()).transpose()?;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bridge_core::{
     Backoff, BindingKey, ClockHistory, ConnectionLimits, Dispatch, Envelope, Exchanges, LinkState,
-    Message, Outgoing, QoS, Seq, StoredEntry, StoredMessage, Timestamp, Topic,
+    Message, MessageStage, Outgoing, QoS, Seq, StoredEntry, StoredMessage, Timestamp, Topic,
 };
 use bridge_trail::{DropPolicy, MessageOutcome, Trail, TrailRecord};
 
@@ -19,7 +19,7 @@ use crate::telemetry::ages::AgeTracker;
 use crate::telemetry::events::EventHub;
 use crate::telemetry::metrics::BindingMetrics;
 use crate::telemetry::tap::{TapEventKind, TapRecord, Taps};
-use crate::{Annotate, BindingSpec, DeliveryMode};
+use crate::{Annotate, BindingSpec, DeliveryMode, RouteSpec};
 
 /// Room for the annotations, and for the parts of a packet that [`Message::size`] leaves out. A
 /// message with less room below the largest packet that the broker accepts is sent without
@@ -32,6 +32,8 @@ pub struct LaneConfig {
     pub(crate) key: BindingKey,
     /// What the configuration says about the binding.
     pub spec: BindingSpec,
+    /// The route of the binding; `None` if the lane sends nothing.
+    pub(crate) route: Option<Arc<RouteSpec>>,
     pub(crate) mode: DeliveryMode,
     /// `None` if the route has no steps at all, or is not known.
     pub(crate) steps: Option<BindingSteps>,
@@ -63,6 +65,16 @@ impl LaneConfig {
     /// Whether the destination keeps only the order of each key, and not that of all messages.
     pub(super) const fn orders_by_key(&self) -> bool {
         self.spec.envelope.order_by.is_some()
+    }
+
+    /// Whether a message of the queue has to go through the steps before it is offered.
+    pub(super) fn needs_steps(&self, stored: &StoredMessage) -> bool {
+        let takes_it = |route: &Arc<RouteSpec>| route.matches(&stored.message.topic);
+        match stored.stage {
+            MessageStage::BeforeSteps => true,
+            MessageStage::Unrouted => self.route.as_ref().is_some_and(takes_it),
+            MessageStage::Ready | MessageStage::InvalidBundle => false,
+        }
     }
 
     /// Whether a message may be sent before it is stored.

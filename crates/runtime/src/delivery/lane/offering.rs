@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use bridge_core::{
-    DeliveryPath, LinkState, Message, MessageStage, Outgoing, QoS, Reason, Seq, StoredMessage,
+    DeliveryPath, LinkState, Message, Outgoing, QoS, Reason, Seq, StoredMessage,
     Timestamp, Topic,
 };
 use bridge_trail::DropPolicy;
@@ -78,7 +78,7 @@ impl Lane {
             let Some((handle, entry)) = handle.zip(entry).filter(|_| has_memory) else {
                 return;
             };
-            if entry.seq().is_some() && entry.message.stage == MessageStage::BeforeSteps {
+            if entry.seq().is_some() && self.config.needs_steps(&entry.message) {
                 return self.run_steps(handle, usage);
             }
             if self.takes_turn_or_is_replaced(handle) && self.may_drop(handle, DropPolicy::Replaced)

@@ -102,6 +102,7 @@ impl LaneHarness {
         let metrics = RuntimeMetrics::register(&Registry::new()).unwrap();
         let key = BindingKey::new(Name::parse("r").unwrap(), Name::parse("b").unwrap());
         let config = LaneConfig {
+            route: None,
             steps: None,
             metrics: metrics.binding(&key),
             key,

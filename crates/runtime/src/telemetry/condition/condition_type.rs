@@ -124,7 +124,7 @@ condition_types! {
         "make the destination faster, raise `max_in_flight`, or raise the limits in `queue`";
     /// Messages wait for their second chance (I10).
     MessagesDeferred "messages_deferred", Warning, "BridgeDeadLetters",
-        "allow these topics at the destination, or create what is missing there, before the messages become dead letters; the log has the error text of the destination, and `mqtt-bridge find --state deferred` lists them";
+        "allow these topics at the destination, or create what is missing there, before the messages become dead letters; `mqtt-bridge find --state deferred` lists them";
     /// Bindings have dead letters.
     DeadLetters "dead_letters", Warning, "BridgeDeadLetters",
         "look at them with `mqtt-bridge dead-letters list`, remove the cause, then redrive or delete them; a redrive cannot repair the result of a step or a reading that was too late, so use `resend` for those";
@@ -133,7 +133,7 @@ condition_types! {
         "`mqtt-bridge find --state dropped` lists them; if this is not intended, change the limit or the policy; for unconfirmed messages, set `qos: 1` at the binding";
     /// The bridge has recently acknowledged messages that no route takes.
     MessagesUnrouted "messages_unrouted", Warning, "BridgeMessagesDropped",
-        "`mqtt-bridge find --state dropped` lists them; if you need them, add a route; the broker may have an old subscription, or may change topics";
+        "`mqtt-bridge dead-letters list --reason unrouted` lists those that were kept; if you need them, add their filter to the route, and redrive them; the broker may have an old subscription, or may change topics";
     /// A route that skips replays gets them, because they look like live messages.
     ReplaysUnrecognised "replays_unrecognised", Warning, "BridgeSubscriptionRefused",
         "with MQTT 5, allow the filters that fetch retained messages; else add a session with its own login and without `bridge_bit`, let only this route read from it, and name the old session in `from.moved_from`";

@@ -175,7 +175,7 @@ fn a_topic_alias_refers_to_its_latest_topic() {
         })
         .collect();
     let topic = |text: &str| Ok(text.to_owned());
-    let none = || Err(UnusableMessage::InvalidTopic);
+    let invalid = || topic(r"$invalid/a/\x23");
     assert_eq!(
         topics,
         [
@@ -183,8 +183,8 @@ fn a_topic_alias_refers_to_its_latest_topic() {
             topic("a"),
             topic("b"),
             topic("b"),
-            none(),
-            none()
+            invalid(),
+            invalid()
         ]
     );
 }

@@ -167,6 +167,6 @@ async fn a_database_with_a_backlog_and_open_windows_is_upgraded_without_loss() {
         let database = Postgres::start().await;
         upgrade(&release, Some(&database)).await;
         let version = database.sql("SELECT version FROM bridge_schema").await;
-        assert_eq!(version, "3", "earlier releases have to refuse these tables");
+        assert_eq!(version, "4", "earlier releases have to refuse these tables");
     }
 }

@@ -91,11 +91,10 @@ fn i28_a_discarded_message_is_acknowledged_in_order() {
         let ClientEvent::Message(publish, Some(ticket)) = talk.receives(unusable) else {
             panic!("it needs an acknowledgement");
         };
-        let why = publish.content.unwrap_err();
-        assert_eq!(
-            publish.packet_id == 4,
-            matches!(why, UnusableMessage::TooLarge { .. })
-        );
+        match publish.content {
+            Ok(message) => assert!(message.topic.as_str().starts_with(Topic::INVALID_PREFIX)),
+            Err(UnusableMessage::TooLarge { .. }) => assert_eq!(publish.packet_id, 4),
+        }
         talk.settles(ticket);
         assert_eq!(talk.said(), []);
     }

@@ -166,7 +166,7 @@ fn flags_that_mean_nothing_are_passed_over_and_counted() {
 }
 
 #[test]
-fn a_message_with_an_invalid_topic_or_properties_is_discarded_without_affecting_others() {
+fn a_message_with_an_invalid_topic_or_properties_gets_a_topic_that_no_route_takes() {
     let publish = |topic: &[u8], properties: &[u8]| {
         packet(
             0x32,
@@ -175,48 +175,48 @@ fn a_message_with_an_invalid_topic_or_properties_is_discarded_without_affecting_
     };
     let sound = publish(b"t", &[]);
     let cases = [
-        (publish(b"", &[]), UnusableMessage::InvalidTopic),
-        (publish(b"a/#", &[]), UnusableMessage::InvalidTopic),
-        (publish(b"a\0b", &[]), UnusableMessage::InvalidTopic),
-        (publish(b"\xC3(", &[]), UnusableMessage::InvalidTopic),
+        (publish(b"", &[]), "$invalid/"),
+        (publish(b"a/#", &[]), r"$invalid/a/\x23"),
+        (publish(b"a\0b", &[]), r"$invalid/a\x00b"),
+        (publish(b"\xC3(", &[]), r"$invalid/\xc3("),
         // In turn: content type, response topic, name and value of a user property.
         (
             publish(b"t", &[3, 0, 1, 0xFF]),
-            UnusableMessage::InvalidProperties,
+            "$invalid/t",
         ),
         (
             publish(b"t", &[8, 0, 1, 0]),
-            UnusableMessage::InvalidProperties,
+            "$invalid/t",
         ),
         (
             publish(b"t", &[USER, 0, 1, 0xFF, 0, 0]),
-            UnusableMessage::InvalidProperties,
+            "$invalid/t",
         ),
         (
             publish(b"t", &[USER, 0, 0, 0, 1, 0xFF]),
-            UnusableMessage::InvalidProperties,
+            "$invalid/t",
         ),
         // In turn: half a property, an unknown property, and a length that is too long.
-        (publish(b"t", &[2, 0]), UnusableMessage::InvalidProperties),
+        (publish(b"t", &[2, 0]), "$invalid/t"),
         (
             publish(b"t", &[0x77, 0]),
-            UnusableMessage::InvalidProperties,
+            "$invalid/t",
         ),
         (
             packet(0x32, &[&text(b"t"), &[0, 7, 99, 2]]),
-            UnusableMessage::InvalidProperties,
+            "$invalid/t",
         ),
     ];
-    for (unsound, why) in cases {
+    for (unsound, topic) in cases {
         let bytes = [&sound[..], &unsound, &sound].concat();
         let contents: Vec<_> = packets(Protocol::V5, &bytes)
             .into_iter()
             .map(|packet| match packet {
-                Ok(Packet::Publish(publish)) if publish.packet_id == 7 => publish.content.err(),
+                Ok(Packet::Publish(publish)) if publish.packet_id == 7 => publish.content.unwrap().topic.to_string(),
                 other => panic!("{other:?}"),
             })
             .collect();
-        assert_eq!(contents, [None, Some(why), None], "{unsound:?}");
+        assert_eq!(contents, ["t", topic, "t"], "{unsound:?}");
     }
 }
 

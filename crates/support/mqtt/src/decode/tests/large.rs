@@ -135,7 +135,7 @@ fn a_large_message_is_named_by_its_alias_and_gives_one_to_its_topic() {
 }
 
 #[test]
-fn the_invalid_topic_of_a_large_message_is_shown_with_replacement_characters() {
+fn the_invalid_topic_of_a_large_message_is_shown_with_escapes() {
     let payload = vec![7; 70_000];
     let body = [&[0, 3, b'a', 0xFF, b'#', 0, 9][..], &payload].concat();
     let packet = codec::RawFrame {
@@ -144,7 +144,7 @@ fn the_invalid_topic_of_a_large_message_is_shown_with_replacement_characters() {
     }
     .encode();
     let read = packets(Protocol::V311, &packet);
-    assert_eq!(read, [Ok(too_large("a\u{FFFD}#", packet.len()))]);
+    assert_eq!(read, [Ok(too_large(r"$invalid/a\xff\x23", packet.len()))]);
 }
 
 #[test]
