@@ -32,6 +32,7 @@ sessions:
     #   secret_file: /run/secrets/webhook     # or secret
     #   format: github                        # or hex, base64, stripe, standard_webhooks
     #   header: X-Hub-Signature-256
+    # allow_anonymous: false
     # allowed_origins: ["https://app.example.com"]
     # max_body_size: 4 MiB
     # settle_timeout: 10s

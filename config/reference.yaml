@@ -20,7 +20,10 @@ bridge:
 # Replicas on one host need a folder and ports of their own: use a variable, as in /var/lib/mqtt-bridge/${NAME}.
 data_dir: /var/lib/mqtt-bridge
 
-# How much memory and disk space the bridge may use. `mqtt-bridge check` shows the budgets on this machine.
+# A `data_dir` in memory (tmpfs) loses its messages at a reboot. That is an error, unless this is true.
+allow_temporary_data_dir: false
+
+# How much memory and disk space the bridge may use. `mqtt-bridge check --verbose` shows the budgets on this machine.
 limits:
   # The memory for everything that grows with messages, topics and routes. The program itself needs up to 32 MiB more.
   # The default is half of the limit of the container or service, or else a quarter of the memory of the machine.
@@ -126,8 +129,11 @@ log_level: info
 # The admin API and the operator's page. They show the state of the bridge and manage dead letters. Without this
 # section, only commands on the same machine reach the bridge.
 admin:
-  # Address and port. If other machines can reach it, use `tls`, or a proxy in front of it that encrypts.
+  # Address and port. An address other than loopback needs `tls`.
   listen: 127.0.0.1:8080
+
+  # true allows such an address without `tls`, for example behind a proxy that encrypts.
+  allow_plaintext_credentials: false
 
   # Required: `token`, `token_file` or `tokens`. A token has at least 16 characters. The token in `token` or
   # `token_file` has the name `admin` and the role `admin`: anyone who has it can read every message and change where
@@ -219,7 +225,7 @@ sessions:
     url: mqtt://localhost:1883
 
     # A cloud service: aws-iot, azure-iot-hub, azure-event-grid or thingsboard. The limits and settings that its vendor
-    # documents fill the fields that this session leaves out. `mqtt-bridge check` shows the values.
+    # documents fill the fields that this session leaves out. `mqtt-bridge check --verbose` shows the values.
     # preset: aws-iot
 
     # Limits that the broker enforces but does not announce. A limit that is left out does not apply.

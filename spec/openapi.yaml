@@ -2786,7 +2786,7 @@ components:
             - "null"
             description: |-
               `before_steps` if a redrive runs the steps, `invalid_bundle` for a bundle that could not be
-              unpacked. Absent if the message can be sent as it is.
+              unpacked, `unrouted` if no route took it. Absent if the message can be sent as it is.
           time:
             type:
             - string

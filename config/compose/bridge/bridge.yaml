@@ -5,7 +5,7 @@ data_dir: /var/lib/mqtt-bridge
 drain_timeout: 20s
 monitor: { listen: "0.0.0.0:9090" }
 # Docker cannot publish a port of 127.0.0.1 in a container. docker-compose.yml publishes this one only to its own machine.
-admin: { listen: "0.0.0.0:8080", token: "${ADMIN_TOKEN}" }
+admin: { listen: "0.0.0.0:8080", token: "${ADMIN_TOKEN}", allow_plaintext_credentials: true }
 
 sessions:
   # Both replicas read from this session. Each one has its own client id, which contains its hostname, and after a

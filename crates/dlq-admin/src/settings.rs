@@ -33,6 +33,9 @@ pub struct AdminSection {
     /// The certificate and the key for encryption; the bridge reads the files again when they
     /// change; without this section, the API is not encrypted.
     tls: Option<CertificateSettings>,
+    /// `true` accepts that tokens and messages cross a network unencrypted; without it, an address other
+    /// than loopback needs `tls`.
+    allow_plaintext_credentials: bool,
 }
 
 /// The token of one person or program.
@@ -88,14 +91,17 @@ impl AdminSecret {
 impl AdminSection {
     /// Checks the section.
     pub fn check(self, section: &Cursor<'_>) -> Option<AdminOptions> {
-        let listen = listen_address(&section.at("listen"), &self.listen);
-        if let Some(listen) = listen.filter(|listen| !listen.ip().to_canonical().is_loopback())
+        let mut listen = listen_address(&section.at("listen"), &self.listen);
+        if let Some(listen) = &mut listen
+            && !listen.ip().to_canonical().is_loopback()
             && !section.has("tls")
+            && !self.allow_plaintext_credentials
         {
-            section.at("listen").warn(
-                format_args!("the admin token crosses the network unencrypted to reach {listen}"),
-                "add `tls`, or listen on 127.0.0.1 behind a proxy that encrypts",
+            section.at("listen").must_choose(
+                format_args!("the admin token would cross the network unencrypted to reach {listen}"),
+                "add `tls`, or listen on 127.0.0.1; if a proxy adds TLS and the network behind it is safe, write `allow_plaintext_credentials: true` in `admin`",
             );
+            listen.set_ip(std::net::Ipv4Addr::LOCALHOST.into());
         }
         let named = self.tokens.unwrap_or_default().0;
         if section.at("tokens").keys().next().is_none() {

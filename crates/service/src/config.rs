@@ -137,6 +137,8 @@ struct RootSection {
     /// may use it.
     #[schemars(required)]
     data_dir: Option<FilePath>,
+    /// `true` accepts a `data_dir` in memory (tmpfs), whose messages do not outlive a reboot.
+    allow_temporary_data_dir: bool,
     /// How much memory and disk space the bridge may use.
     limits: LimitSettings,
     /// Where messages wait: the name of one store, with its settings; without this section, they
@@ -366,6 +368,9 @@ pub(crate) fn read(
             .as_ref()
             .is_none_or(|store| store.name == store::JOURNAL);
         data_dir::check(&root.at("data_dir"), folder, has_journal);
+        if has_journal && !fields.allow_temporary_data_dir {
+            data_dir::check_on_disk(&root.at("data_dir"), folder);
+        }
     }
     let data_dir = fields.data_dir.map_or_default(|folder| folder.0);
 

@@ -27,6 +27,9 @@ pub(super) struct CheckArgs {
     /// Answer in JSON
     #[arg(long)]
     json: bool,
+    /// Also show the client ids, the limits, what is promised for each binding, and the budgets
+    #[arg(long, short)]
+    verbose: bool,
     /// Treat warnings as errors
     #[arg(long)]
     deny_warnings: bool,
@@ -82,16 +85,12 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
             0 => String::new(),
             passed => format!(", tests {passed}"),
         };
+        let file = report.file();
         output::write_stdout(format!(
-            "{ok}: {}: sessions {sessions}, routes {routes}, bindings {bindings}{tests}\n{}{}{}{}",
-            report.file(),
-            identities::render(&config.identities),
-            limits::render(&config),
-            promises::render(&config),
-            budgets::render(&config)
+            "{ok}: {file}: sessions {sessions}, routes {routes}, bindings {bindings}{tests}\n"
         ))?;
-        for note in notes(&config) {
-            output::write_stdout(format!("note: {note}\n"))?;
+        if args.verbose || args.connect.is_set() {
+            output::write_stdout(details(&config))?;
         }
         if let Some(brokers) = args.connect.run(&config)? {
             output::write_stdout(brokers.render(paint))?;
@@ -101,6 +100,19 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
         }
     }
     Ok(code)
+}
+
+fn details(config: &bridge_service::Config) -> String {
+    let parts = [
+        identities::render(&config.identities),
+        limits::render(config),
+        promises::render(config),
+        budgets::render(config),
+    ];
+    let notes = notes(config)
+        .into_iter()
+        .map(|note| format!("note: {note}\n"));
+    parts.into_iter().chain(notes).collect()
 }
 
 /// What may be wrong, although the file cannot show it.

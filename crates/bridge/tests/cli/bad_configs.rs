@@ -56,7 +56,7 @@ fn check(text: &[u8]) -> (String, bool) {
 
 fn check_in(folder: &Path, file: &str) -> (String, bool) {
     let output = Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"))
-        .args(["check", file])
+        .args(["check", "--verbose", file])
         .current_dir(folder)
         .env_clear()
         .env("BROKER", "mqtt://user:hunter2@broker")

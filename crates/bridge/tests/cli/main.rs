@@ -95,7 +95,12 @@ fn folder_with(text: &str) -> tempfile::TempDir {
 #[test]
 fn check_prints_text_for_people() {
     let folder = folder_with(TWO_ROUTES);
-    let good = said(&bridge(folder.path(), &["check", "bridge.yaml"]));
+    let short = bridge(folder.path(), &["check", "bridge.yaml"]).stdout;
+    assert_eq!(
+        short,
+        b"ok: bridge.yaml: sessions 2, routes 3, bindings 4\n"
+    );
+    let good = said(&bridge(folder.path(), &["check", "-v", "bridge.yaml"]));
     insta::assert_snapshot!(good, @r"
     exit status 0
     --- stdout
@@ -115,7 +120,7 @@ fn check_shows_the_budgets_and_the_outage_that_they_cover() {
             .replace("routes:", limits)
             .replace("max_entries: 10, ", ""),
     );
-    let answer = bridge(folder.path(), &["check", "bridge.yaml"]).stdout;
+    let answer = bridge(folder.path(), &["check", "--verbose"]).stdout;
     let answer = String::from_utf8(answer).unwrap();
     let line =
         "budgets: memory 128.0 MiB, disk 100.0 MiB (0 B used), enough for an outage of 18m 14s";
@@ -174,7 +179,7 @@ routes:
     bindings: { office: { session: office }, raised: { session: screen, qos: 2 } }
 ",
     );
-    let said = said(&bridge(folder.path(), &["check"]));
+    let said = said(&bridge(folder.path(), &["check", "--verbose"]));
     for line in [
         "exactly once: orders/office, points/office",
         "at least once, because the session `screen` is ephemeral: orders/screen",

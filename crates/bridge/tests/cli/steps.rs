@@ -45,7 +45,7 @@ fn checked(filter: &str, steps: &str) -> String {
         format!("{start}    steps: [{steps}]\n    bindings: {{ up: {{ session: cloud }} }}\n");
     said(&bridge(
         folder_with(&file).path(),
-        &["check", "bridge.yaml"],
+        &["check", "--verbose", "bridge.yaml"],
     ))
 }
 
@@ -101,7 +101,7 @@ fn i25_check_points_at_the_mistake_in_a_step_or_a_test() {
         ("alarms/chat:", "alarms/mail:"),
     ] {
         let folder = folder_with(&ALARMS.replace(right, wrong));
-        let output = bridge(folder.path(), &["check", "bridge.yaml"]);
+        let output = bridge(folder.path(), &["check", "--verbose", "bridge.yaml"]);
         assert_eq!(output.status.code(), Some(1), "{wrong}");
         all.push_str(&said(&output));
     }

@@ -80,8 +80,8 @@ fn every_sample_is_good_matches_the_schema_and_shows_every_field() {
 }
 
 #[test]
-fn a_source_with_only_a_signature_gets_a_warning_if_requests_cross_a_network_without_tls() {
-    for (host, more, warns) in [
+fn i43_a_source_with_only_a_signature_is_refused_if_requests_cross_a_network_without_tls() {
+    for (host, more, is_refused) in [
         ("0.0.0.0", "", true),
         ("0.0.0.0", "allow_plaintext_credentials: true", false),
         ("127.0.0.1", "", false),
@@ -96,8 +96,8 @@ routes:
   r: {{ from: {{ session: h, topics: [a] }}, bindings: {{ m: {{ session: m }} }} }}
 "
         ));
-        assert!(report.contains("ok: "), "{report}");
-        assert_eq!(report.contains("can send it again"), warns, "{report}");
+        assert_eq!(report.contains("ok: "), !is_refused, "{report}");
+        assert_eq!(report.contains("can send it again"), is_refused, "{report}");
     }
 }
 

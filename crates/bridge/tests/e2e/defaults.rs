@@ -3,10 +3,10 @@
 use std::fmt::Display;
 use std::time::Duration;
 
-use bridge_testkit::{CutMode, Mosquitto, RawPublish, TestConfig};
+use bridge_testkit::{CutMode, Installation, Mosquitto, RawPublish, TestConfig};
 
 use crate::fixture::{
-    Bridge, Fixture, SHORT_DEFERRAL, TIMEOUT, assert_no_more, publish, subscriber,
+    Bridge, Fixture, SHORT_DEFERRAL, TIMEOUT, assert_no_more, publish, run, subscriber,
 };
 
 fn at_most_once(topic: &str, payload: impl Display) -> RawPublish {
@@ -163,8 +163,66 @@ async fn i43_the_backlog_of_an_earlier_filter_is_kept_until_the_route_takes_it_a
     env.stop().await;
     env.replace("other/#", "old/#");
     env.start_again().await;
-    env.run("dead-letters redrive --reason unrouted --yes").await;
+    env.run("dead-letters redrive --reason unrouted --yes")
+        .await;
     let arrived = subscriber.collect(5, TIMEOUT).await.unwrap();
     let texts: Vec<_> = arrived.iter().map(RawPublish::text).collect();
     assert_eq!(texts, ["100", "101", "102", "103", "104"]);
+}
+
+#[tokio::test]
+async fn i43_a_data_folder_in_memory_has_to_be_accepted_by_name() {
+    let config = TestConfig::between("mqtt://127.0.0.1:1", "mqtt://127.0.0.1:2");
+    let installation = Installation::new(&config);
+    let _volume = installation.mount_volume(16).await;
+    let file = installation.config_path();
+    let check = async || run(&["check", file.to_str().unwrap()], &[], b"").await;
+    let refused = check().await;
+    assert_eq!(refused.code, 1);
+    assert!(refused.out.contains("is in memory"), "{}", refused.out);
+    installation.reconfigure(&config.top("allow_temporary_data_dir: true"));
+    let accepted = check().await;
+    assert_eq!(accepted.code, 0, "{}", accepted.out);
+    assert_eq!(accepted.out.lines().count(), 1, "{}", accepted.out);
+}
+
+/// On Linux, a listener on all addresses also answers at 127.0.0.2.
+#[cfg(feature = "http")]
+#[tokio::test]
+async fn i43_a_bridge_with_data_starts_with_its_exposed_listeners_closed() {
+    use tokio::net::TcpStream;
+
+    let ports = [(); 2].map(|()| bridge_testkit::PortLease::take());
+    let [admin, source] = ports.each_ref().map(bridge_testkit::PortLease::port);
+    let mut env = Fixture::start(|config| {
+        let token = crate::fixture::TOKEN;
+        config.top(format!(
+            "admin: {{ listen: '0.0.0.0:{admin}', token: {token}, allow_plaintext_credentials: true }}"
+        ))
+    })
+    .await;
+    env.stop().await;
+    let hooks =
+        format!("sessions:\n  hooks: {{ url: 'http://0.0.0.0:{source}', allow_anonymous: true }}");
+    env.replace("sessions:", &hooks);
+    let route = "routes:\n  in: { from: { session: hooks, topics: ['#'] }, bindings: { out: { session: cloud } } }";
+    env.replace("routes:", route);
+    let answers = async |host: &str, port| TcpStream::connect((host, port)).await.is_ok();
+    for is_accepted in [true, false] {
+        env.start_again().await;
+        for port in [admin, source] {
+            let is_open = async || answers("127.0.0.1", port).await.then_some(());
+            bridge_testkit::wait_for("it listens", TIMEOUT, is_open).await;
+            assert_eq!(answers("127.0.0.2", port).await, is_accepted);
+        }
+        if is_accepted {
+            env.stop().await;
+            env.replace(", allow_plaintext_credentials: true", "");
+            env.replace(", allow_anonymous: true", "");
+        }
+    }
+    let mut subscriber = env.subscriber().await;
+    env.publish([RawPublish::new("t", "x")]).await;
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().text(), "x");
+    env.until_logged("choice_missing", 1).await;
 }

@@ -51,7 +51,11 @@ pub(crate) struct HttpListener {
 impl HttpListener {
     async fn bind(&self) -> std::io::Result<TcpListener> {
         let address = &self.settings.url.address;
-        TcpListener::bind((address.host.as_str(), address.port)).await
+        let host = match crate::settings::exposure(&self.settings) {
+            Some(_) => "127.0.0.1",
+            None => address.host.as_str(),
+        };
+        TcpListener::bind((host, address.port)).await
     }
 
     async fn certificate(&self) -> Result<Option<Arc<ServerCertificate>>, LinkFault> {

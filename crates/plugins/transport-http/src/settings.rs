@@ -38,6 +38,9 @@ pub struct HttpOptions {
     /// requests of a browser are answered with 403.
     #[serde(default)]
     pub(crate) allowed_origins: Vec<String>,
+    /// As a source: `true` accepts that everybody who can reach the address can send messages; without it,
+    /// an address other than loopback needs a login.
+    pub(crate) allow_anonymous: bool,
     /// As a source: the largest body; a larger one is answered with 413.
     #[schemars(transform = size("1 KiB", "64 MiB"), extend("default" = "4 MiB"))]
     pub(crate) max_body_size: u64,
@@ -277,19 +280,36 @@ pub(crate) fn check(section: &Cursor<'_>, settings: &HttpSettings, roles: Roles)
         "`crl_file` has no effect: without `ca_file`, a source asks its clients for no certificate",
         "add `ca_file`",
     );
-    if options.secret().is_none() && !checks_certificates && !settings.url.address.is_loopback() {
-        warn_of_source_without_login(section, settings);
+    match exposure(settings) {
+        Some(Exposure::NoLogin) => section.key("url").must_choose(
+            "everybody who can reach this network address could send messages",
+            "add `token_file`, or accept that with `allow_anonymous: true`",
+        ),
+        Some(Exposure::Replayable) => section.key("url").must_choose(
+            "without TLS, somebody who records a signed request can send it again, also to another path",
+            "use https://; if a proxy adds TLS and the network behind it is safe, write `allow_plaintext_credentials: true`",
+        ),
+        None => {}
     }
 }
 
-fn warn_of_source_without_login(section: &Cursor<'_>, settings: &HttpSettings) {
-    if settings.options.signature.is_none() {
-        let message = "everybody who can reach this network address can send messages";
-        section.key("url").warn(message, "add `token_file`");
-    } else if settings.tls.is_none() && !settings.allow_plaintext_credentials {
-        section.key("url").warn(
-            "without TLS, somebody who records a signed request can send it again, also to another path",
-            "use https://; if a proxy adds TLS and the network behind it is safe, write `allow_plaintext_credentials: true`",
-        );
+/// What a source would allow to strangers on the network.
+pub(crate) enum Exposure {
+    /// They need no login.
+    NoLogin,
+    /// They can repeat a signed request.
+    Replayable,
+}
+
+/// The exposure of a source, unless the file accepts it. Such a source listens only on loopback.
+pub(crate) fn exposure(settings: &HttpSettings) -> Option<Exposure> {
+    let (options, tls) = (&settings.options, settings.tls.as_ref());
+    let checks_certificates = tls.is_some_and(|tls| matches!(tls.trust, Trust::File(_)));
+    if options.secret().is_some() || checks_certificates || settings.url.address.is_loopback() {
+        return None;
     }
+    if options.signature.is_none() {
+        return (!options.allow_anonymous).then_some(Exposure::NoLogin);
+    }
+    (tls.is_none() && !settings.allow_plaintext_credentials).then_some(Exposure::Replayable)
 }

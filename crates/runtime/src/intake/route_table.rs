@@ -433,7 +433,12 @@ fn moved_key(new_session: &Name, binding: &RunningBinding, topic: &Topic) -> Ret
 /// How many of the first levels of `topic` match `filter`. An invalid message counts with its own topic.
 fn matching_levels(filter: &TopicFilter, topic: &Topic) -> usize {
     let text = topic.as_str();
-    let levels = text.strip_prefix(Topic::INVALID_PREFIX).unwrap_or(text).split('/');
+    let levels = text
+        .strip_prefix(Topic::INVALID_PREFIX)
+        .unwrap_or(text)
+        .split('/');
     let pairs = filter.levels().zip(levels);
-    pairs.take_while(|(wanted, level)| wanted == level || matches!(*wanted, "+" | "#")).count()
+    pairs
+        .take_while(|(wanted, level)| wanted == level || matches!(*wanted, "+" | "#"))
+        .count()
 }

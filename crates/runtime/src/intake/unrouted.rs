@@ -3,9 +3,7 @@
 
 use std::sync::Arc;
 
-use bridge_core::{
-    Delivery, DiscardReason, MessageId, MessageStage, Reason, StoredMessage, Topic,
-};
+use bridge_core::{Delivery, DiscardReason, MessageId, MessageStage, Reason, StoredMessage, Topic};
 
 use super::Intake;
 use super::route_table::RouteTable;
@@ -48,7 +46,12 @@ pub(super) fn keep(
         exchange: None,
         ..received.clone()
     });
-    let why = if stored.message.topic.as_str().starts_with(Topic::INVALID_PREFIX) {
+    let why = if stored
+        .message
+        .topic
+        .as_str()
+        .starts_with(Topic::INVALID_PREFIX)
+    {
         "not sent: its topic or a property is not valid MQTT; correct the publisher"
     } else {
         "not sent: no route takes its topic; add a filter for it to this route, and then redrive it"

@@ -284,7 +284,10 @@ impl BindingFacts<'_> {
             (.., Some(refusals))
                 if matches!(
                     refusals.reason,
-                    Reason::InvalidBundle | Reason::Unrouted | Reason::TopicInvalid | Reason::TooManyHops
+                    Reason::InvalidBundle
+                        | Reason::Unrouted
+                        | Reason::TopicInvalid
+                        | Reason::TooManyHops
                 ) =>
             {
                 Symptom::new(

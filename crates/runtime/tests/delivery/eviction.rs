@@ -18,7 +18,7 @@ async fn refusing(mode: DeliveryMode, limit: impl Fn(&mut BindingSpec) + 'static
         let code = message.topic.as_str().rsplit('/').next().unwrap();
         SinkReply::Refuse(code.parse().unwrap())
     });
-    fixture.go_live().await;
+    fixture.sink().connect();
     fixture
 }
 

@@ -1,4 +1,4 @@
-//! Checks that `data_dir` is a folder that the bridge can write to, or can become one.
+//! Checks that `data_dir` is a folder that the bridge can write to, or can become one, and that it is on a disk.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -55,6 +55,32 @@ pub(super) fn check(field: &Cursor<'_>, folder: &FilePath, has_journal: bool) {
             "check its disk or its mount",
         ),
     }
+}
+
+/// A folder in memory loses all waiting messages at a reboot, so the file has to accept it (I43).
+pub(super) fn check_on_disk(field: &Cursor<'_>, folder: &FilePath) {
+    if matches!(folder.inspect(is_in_memory), Ok(true)) {
+        field.must_choose(
+            format_args!(
+                "`{}` is in memory (tmpfs), so waiting messages and dead letters would not outlive a reboot",
+                field.shown()
+            ),
+            "name a folder on a disk, or accept that with `allow_temporary_data_dir: true`",
+        );
+    }
+}
+
+/// Whether the folder, or else the nearest one above it that exists, is on a tmpfs or a ramfs.
+fn is_in_memory(folder: &Path) -> bool {
+    // The values of `f_type`, see statfs(2). Its width and its sign depend on the platform.
+    const IN_MEMORY: [i128; 2] = [0x0102_1994, 0x8584_58f6];
+    // `/dev` is such a file system, but in `check <(…)` a relative path only seems to be there.
+    if folder.starts_with("/dev/fd") {
+        return false;
+    }
+    let mut paths = folder.ancestors().map(|path| Path::new(".").join(path));
+    let system = paths.find_map(|path| rustix::fs::statfs(&path).ok());
+    system.is_some_and(|it| IN_MEMORY.contains(&(i128::from(it.f_type) & i128::from(u32::MAX))))
 }
 
 /// Judges the folder, or else the nearest path above it that exists.

@@ -232,11 +232,7 @@ impl Decoder {
     }
 
     /// Returns the topic in the packet, or the topic that the alias refers to, MQTT 5 §3.3.2.3.4.
-    fn topic(
-        &mut self,
-        text: &[u8],
-        alias: Option<u16>,
-    ) -> Result<Topic, ProtocolViolation> {
+    fn topic(&mut self, text: &[u8], alias: Option<u16>) -> Result<Topic, ProtocolViolation> {
         let Some(alias) = alias else {
             return Topic::from_bytes(text).or_else(|_| invalid_topic(text));
         };
@@ -567,7 +563,11 @@ impl PacketType {
 /// message as a dead letter. It shows the first bytes of `text`, with `\xNN` for those that are not plain.
 fn invalid_topic(text: &[u8]) -> Result<Topic, ProtocolViolation> {
     const SHOWN_BYTES: usize = 1_024;
-    let shown = text.get(..SHOWN_BYTES).unwrap_or(text).escape_ascii().to_string();
+    let shown = text
+        .get(..SHOWN_BYTES)
+        .unwrap_or(text)
+        .escape_ascii()
+        .to_string();
     let shown = shown.replace('+', "\\x2b").replace('#', "\\x23");
     Topic::parse(&format!("{}{shown}", Topic::INVALID_PREFIX)).map_err(|_| MALFORMED_PUBLISH)
 }

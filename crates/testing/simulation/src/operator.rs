@@ -122,6 +122,9 @@ impl<'a> Operator<'a> {
             let is_cleaned_up = clean_up(&mut layout, bridges);
             let mut unattended = None;
             for (replica, bridge) in bridges.iter().enumerate() {
+                if self.versions.iter().any(|version| !version.is_declared) {
+                    bridge.delete_unrouted().await;
+                }
                 for condition in bridge.present_conditions() {
                     self.trace.note(
                         "operator",

@@ -81,6 +81,7 @@ impl Props {
         Ok(format!(
             r#"bridge: {{ id: demo }}
 data_dir: {data_dir}
+allow_temporary_data_dir: true
 sessions:
   plant: {{ url: "mqtt://127.0.0.1:{plant}", client_id: demo }}
   cloud:

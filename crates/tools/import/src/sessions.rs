@@ -176,10 +176,15 @@ impl SessionTranslator<'_> {
             yaml.field("preset", preset);
             let text = format!(
                 "with `preset: {preset}`, the bridge sets no bridge bit, and keeps to the rate, the message size and \
-                 the QoS that the service documents, which Mosquitto did not; `mqtt-bridge check` shows them; if your \
+                 the QoS that the service documents, which Mosquitto did not; `mqtt-bridge check -v` shows them; if your \
                  account allows more, set `limits`"
             );
             self.notes.differs(&self.block.head.line, text);
+            let is_clean = options.enabled("cleansession", self.notes).is_some();
+            if preset == "azure-event-grid" && !is_clean {
+                yaml.comment("As with Mosquitto, Event Grid keeps only 100 messages while the bridge is away.");
+                yaml.field("session_mode", "persistent");
+            }
         } else if self
             .block
             .topics

@@ -189,20 +189,20 @@ impl DeliveryHandler {
             .discards
             .push(why, self.reception.clock.wall());
         let UnusableMessage::TooLarge { topic, size } = why;
-                counters.too_large.add(1);
-                if !std::mem::replace(&mut self.logged_too_large, true) {
-                    error!(
-                        event = "too_large_message_received",
-                        session = %config.name,
-                        broker = %config.brokers,
-                        topic,
-                        size,
-                        maximum = config.max_packet_size,
-                        "a message is larger than max_packet_size, and is lost: such messages \
-                         are acknowledged and counted, but not forwarded; raise \
-                         max_packet_size to forward them"
-                    );
-                }
+        counters.too_large.add(1);
+        if !std::mem::replace(&mut self.logged_too_large, true) {
+            error!(
+                event = "too_large_message_received",
+                session = %config.name,
+                broker = %config.brokers,
+                topic,
+                size,
+                maximum = config.max_packet_size,
+                "a message is larger than max_packet_size, and is lost: such messages \
+                 are acknowledged and counted, but not forwarded; raise \
+                 max_packet_size to forward them"
+            );
+        }
     }
 }
 

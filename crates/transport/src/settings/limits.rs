@@ -118,10 +118,11 @@ pub(super) fn check(session: &SessionSection<'_>, config: &SessionConfig) {
         && roles.source
         && config.kind != SessionKind::Ephemeral
         && !section.has("session_expiry")
+        && !section.has("session_mode")
     {
-        section.key("preset").warn(
+        section.key("preset").must_choose(
             "azure-event-grid deletes the session of an absent client after 100 messages or 1 MB, so this source can lose messages during a restart",
-            "read these messages from another broker; to accept the loss, write the `session_expiry` of the namespace, which is 1h by default",
+            "read these messages from another broker; to accept the loss, write `session_mode: persistent`",
         );
     }
     if preset == Preset::AzureIotHub {
@@ -225,14 +226,14 @@ pub(super) fn check_binding(binding: &Cursor<'_>, route: &RouteContext<'_>, topi
     }
 }
 
-/// Warns about bundles to a broker that cannot announce its largest message. Each preset declares that size.
+/// Lets the file choose the limit for bundles to a broker that cannot announce its largest message. Each preset declares that size.
 pub(super) fn check_bundles(binding: &Cursor<'_>) {
     let session = session_of(binding);
     if session.at("protocol").peek() == Protocol::V311.to_string()
         && !session.has("preset")
         && !session.at("limits").has("max_message_size")
     {
-        binding.key("batch").warn(
+        binding.key("batch").must_choose(
             "on MQTT 3.1.1, a broker cannot announce its size limit, and Mosquitto acknowledges and then drops a bundle above its `message_size_limit`",
             "set `limits.max_message_size` of the session to the limit of the broker, or to 4 MiB if it has none; or use `protocol: 5`",
         );

@@ -70,6 +70,10 @@ struct SessionReport {
 }
 
 impl ConnectArgs {
+    pub(super) const fn is_set(&self) -> bool {
+        self.connect
+    }
+
     /// Connects to every broker, if the command line asks for it.
     pub(crate) fn run(&self, config: &Config) -> anyhow::Result<Option<ConnectReport>> {
         if !self.connect {

@@ -93,7 +93,7 @@ fn token_and_tls_files_are_checked_and_risky_settings_get_a_warning() {
         (
             "no encryption, and not on this machine",
             "listen: \"0.0.0.0:8080\", token_file: good".to_owned(),
-            true,
+            false,
         ),
         (
             "the same, encrypted",

@@ -26,13 +26,7 @@ fn environment(container: &Value) -> Vec<(String, String)> {
 fn the_configuration_in_the_environment_is_valid() {
     let environment = environment(&container());
     let file = Path::new(&environment[0].1);
-    check(file, &[], &environment).unwrap();
-    // The load balancer encrypts, which the bridge cannot know.
-    let said = check(file, &["--deny-warnings"], &environment).unwrap_err();
-    assert!(
-        said.contains(": 1 warning") && said.contains("unencrypted"),
-        "{said}"
-    );
+    check(file, &["--deny-warnings"], &environment).unwrap();
 }
 
 #[test]

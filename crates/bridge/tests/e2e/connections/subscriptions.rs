@@ -274,7 +274,8 @@ async fn i43_a_message_with_an_invalid_topic_is_a_dead_letter_and_later_ones_arr
     assert_eq!(arrived[0].publish.payload, payload);
     assert_eq!(env.drained(7).await.dead_letters, 6);
     // No filter matches their topics, so a redrive sends nothing.
-    env.run("dead-letters redrive --reason unrouted --yes").await;
+    env.run("dead-letters redrive --reason unrouted --yes")
+        .await;
     assert_eq!(env.drained(7).await.dead_letters, 6);
     assert_eq!(env.destination.publishes().len(), 1);
     assert_eq!(env.source.connections(), 1, "no loop of reconnects");

@@ -26,7 +26,7 @@ config: |
   sessions:
     alarms: { url: "mqtt://plant.example.com", client_id: alarms, session_mode: exclusive }
     group: { url: "mqtt://plant.example.com", client_id: group, client_id_suffix: hostname, session_mode: ephemeral }
-    hooks: { url: "http://0.0.0.0:8088/in" }
+    hooks: { url: "http://0.0.0.0:8088/in", allow_anonymous: true }
     cloud:
       url: mqtts://cloud.example.com
       client_id: up

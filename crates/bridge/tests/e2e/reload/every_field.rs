@@ -171,6 +171,7 @@ const WITHOUT_EFFECT: &[&str] = &[
     "store: postgres",
     // These fields only allow something that this file does not do.
     "allow_plaintext_credentials: false",
+    "allow_temporary_data_dir: false",
     "assert_stable_client_identity: false",
     // This route has several bindings. The tests of two-way routes reload the direction.
     "direction: forward",

@@ -26,7 +26,9 @@ fn check_file(text: &str) -> String {
         std::fs::write(folder.path().join(name), text).unwrap();
     }
     let mut check = Command::new(bridge_testkit::executable());
-    check.args(["check", "bridge.yaml"]).current_dir(&folder);
+    check
+        .args(["check", "--verbose", "bridge.yaml"])
+        .current_dir(&folder);
     let output = check.env_clear().env("TZ", "UTC").output().unwrap();
     String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
 }

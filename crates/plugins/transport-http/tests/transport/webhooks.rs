@@ -64,7 +64,7 @@ async fn a_source_takes_only_signed_requests() {
         "{message:?}"
     );
 
-    // The secret is never sent, so it is allowed without TLS, and it counts as a login.
+    // The secret is never sent, and it counts as a login. Without TLS, a request can be repeated.
     let path = site.installation.config_path();
     let local = format!("127.0.0.1:{}", port.port());
     let open = std::fs::read_to_string(&path)
@@ -73,7 +73,8 @@ async fn a_source_takes_only_signed_requests() {
     let path = path.with_file_name("open.yaml");
     std::fs::write(&path, open).unwrap();
     let (succeeded, output) = command(&site, &format!("check {}", path.display())).await;
-    assert!(succeeded && !output.contains("everybody"), "{output}");
+    assert!(!succeeded && output.contains("send it again"), "{output}");
+    assert!(!output.contains("everybody"), "{output}");
 }
 
 #[tokio::test]

@@ -1,5 +1,6 @@
 //! Writes the dead letters of a lane, and applies `dead_letters.on_full` if there is no room (I13).
 
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use bridge_core::{Placement, Quantity, Reason, StoreError};
@@ -24,7 +25,7 @@ pub(super) struct Evictions {
     requested: Option<(RoomRequest, Vec<EntryHandle>)>,
     /// Those for which it has made room. They take the place of the deleted ones, whatever the usage says:
     /// the budget may have been lowered, and a deleted one may have counted for another replica.
-    admitted: Vec<EntryHandle>,
+    admitted: VecDeque<EntryHandle>,
     /// Reason and size of those for which no room could be made, each with the end of [`HOPELESS_FOR`].
     hopeless: Vec<(Reason, u64, Duration)>,
 }
@@ -35,10 +36,14 @@ impl Lane {
         if self.evictions.requested.is_some() {
             return None;
         }
-        let Some((handle, entry)) = self.entries.first(EntryGroup::GivenUp) else {
-            self.evictions.admitted.clear();
-            return None;
-        };
+        // These go first, or other dead letters would take the room that was made for them.
+        while let Some(handle) = self.evictions.admitted.pop_front() {
+            let position = self.entries.get(handle).map(LaneEntry::position);
+            if position.and_then(|it| self.entries.find(EntryGroup::GivenUp, it)) == Some(handle) {
+                return self.write_given_up(handle);
+            }
+        }
+        let (handle, entry) = self.entries.first(EntryGroup::GivenUp)?;
         let moving = self.entries.quantity(EntryGroup::DeadLetterMove);
         let (size, mut stored) = (entry.size(), usage());
         if self.writer.keeps_its_space(moving, size, &stored)
@@ -53,14 +58,8 @@ impl Lane {
         };
         let fits = bounds.fit_dead_letters(Quantity::default(), size);
         let room = bounds.dead_letter_room();
-        let mut admitted = self.evictions.admitted.extract_if(.., |it| *it == handle);
-        let is_admitted = admitted.next().is_some();
-        drop(admitted);
-        if fits || is_admitted || self.lifecycle.is_removed() {
-            self.reporter.dead_letter_fits();
-            return self
-                .entries
-                .update(handle, |entry| request_write(handle, entry))?;
+        if fits || self.lifecycle.is_removed() {
+            return self.write_given_up(handle);
         }
         // The dead letters that are being moved may be counted twice: here and in the store's
         // usage. Wait for the moves before deciding that there is no room.
@@ -83,6 +82,12 @@ impl Lane {
             OnDeadLettersFull::Hold => {}
         }
         None
+    }
+
+    fn write_given_up(&mut self, handle: EntryHandle) -> Option<LaneEffect> {
+        self.reporter.dead_letter_fits();
+        self.entries
+            .update(handle, |entry| request_write(handle, entry))?
     }
 
     /// The request for the first new dead letter and for the later ones of its reason; `None` if it is

@@ -6,8 +6,7 @@
 use std::time::Duration;
 
 use bridge_core::{
-    DeliveryPath, LinkState, Message, Outgoing, QoS, Reason, Seq, StoredMessage,
-    Timestamp, Topic,
+    DeliveryPath, LinkState, Message, Outgoing, QoS, Reason, Seq, StoredMessage, Timestamp, Topic,
 };
 use bridge_trail::DropPolicy;
 

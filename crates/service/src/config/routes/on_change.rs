@@ -22,12 +22,12 @@ fn check_list(route: &RouteSpec, earlier: &[StepSpec], steps: &[StepSpec], owner
         let place = owner.at("steps").item(index);
         let mut before = earlier.iter().chain(steps.iter().take(index));
         if route.is_shared() && passes_no_repeat(step) {
-            place.warn(
+            place.must_choose(
                 "with `$share`, each replica sees only some messages of a key, so `on_change` can take a change for a repeat, and drop it",
                 "use `session_mode: exclusive` in place of `$share`; or set `heartbeat`, so that a repeat passes after that time",
             );
         } else if step.id.kind() == "sample" && before.any(passes_no_repeat) {
-            place.warn(
+            place.must_choose(
                 "behind `on_change`, `sample` can drop the only message that reports a change",
                 "put `sample` before `on_change`, or set `heartbeat` in `on_change`",
             );

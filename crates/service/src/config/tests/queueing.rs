@@ -120,28 +120,28 @@ routes:
 }
 
 #[test]
-fn on_change_without_a_heartbeat_gets_a_warning_in_a_group() {
-    for (filter, fields, warns) in [
+fn on_change_without_a_heartbeat_is_refused_in_a_group() {
+    for (filter, fields, is_refused) in [
         ("$share/g/t", "", true),
         ("$share/g/t", "heartbeat: 1m", false),
         ("t", "", false),
     ] {
         let route = format!("from: {{ session: from, topics: ['{filter}'] }}");
         let steps = format!("steps: [on_change: {{ {fields} }}]");
-        let (is_valid, text) = checked("", "", &route, &steps);
-        assert!(is_valid, "{text}");
+        let (_, text) = checked("", "", &route, &steps);
+        assert_eq!(text.contains("error: "), is_refused, "{text}");
         assert_eq!(
             text.contains("take a change for a repeat"),
-            warns,
+            is_refused,
             "{filter} {fields}: {text}"
         );
     }
 }
 
 #[test]
-fn sample_gets_a_warning_behind_an_on_change_without_a_heartbeat() {
+fn sample_is_refused_behind_an_on_change_without_a_heartbeat() {
     let (sample, on_change) = ("sample: { every: 1s }", "on_change: {}");
-    for (first, second, warns) in [
+    for (first, second, is_refused) in [
         (on_change, sample, true),
         ("on_change: { heartbeat: 1m }", sample, false),
         (sample, on_change, false),
@@ -151,11 +151,11 @@ fn sample_gets_a_warning_behind_an_on_change_without_a_heartbeat() {
             (format!("[{first}]"), format!("steps: [{second}]")),
         ] {
             let route = format!("{COMMANDS}, steps: {of_route}");
-            let (is_valid, text) = checked("", "", &route, &of_binding);
-            assert!(is_valid, "{text}");
+            let (_, text) = checked("", "", &route, &of_binding);
+            assert_eq!(text.contains("error: "), is_refused, "{text}");
             assert_eq!(
                 text.contains("`sample` can drop"),
-                warns,
+                is_refused,
                 "{route} {of_binding}: {text}"
             );
         }

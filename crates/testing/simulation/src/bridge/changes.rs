@@ -1,6 +1,7 @@
 //! Gives a bridge the next version of its configuration.
 
-use bridge_core::{BindingKey, QoS, Subscription, Template, TopicFilter};
+use bridge_control::DeadLetterFilter;
+use bridge_core::{BindingKey, QoS, Reason, Subscription, Template, TopicFilter};
 use bridge_runtime::{BindingSpec, Condition, OnExpired, OnFull, RouteSpec};
 use bridge_service::ReloadError;
 use tokio::time::{Instant, timeout_at};
@@ -78,6 +79,30 @@ impl Bridge {
     /// Whether the shared queue of an ended process may still wait for its adoption.
     pub fn awaits_adoption(&self) -> bool {
         !self.pair && self.database.as_ref().is_some_and(|one| one.owners() > 1)
+    }
+
+    /// An operator has read the dead letters that no route takes, and deletes them.
+    pub async fn delete_unrouted(&self) {
+        let Some(control) = self.control() else {
+            return;
+        };
+        let unrouted = DeadLetterFilter {
+            reason: Some(Reason::Unrouted),
+            ..DeadLetterFilter::default()
+        };
+        while let Ok(page) = control.list(&unrouted, 32, None).await
+            && !page.entries.is_empty()
+        {
+            let ids = page.entries.into_iter().map(|entry| entry.id).collect();
+            let deleted = control.delete_dead_letters(ids).await;
+            self.trace.note(
+                "operator",
+                format_args!("deletes unrouted messages: {deleted:?}"),
+            );
+            if deleted.is_err() || page.next.is_none() {
+                break;
+            }
+        }
     }
 
     /// An operator gives an orphaned queue to a binding.

@@ -117,6 +117,8 @@ impl From<crate::RawPublish> for ServerMessage {
             .properties
             .into_iter()
             .filter_map(|property| match property {
+                // The bridge adds this one to each message on MQTT 5.
+                RawProperty::User((name, _)) if name == "bridge-via" => None,
                 RawProperty::User(pair) => Some(pair),
                 _ => None,
             });

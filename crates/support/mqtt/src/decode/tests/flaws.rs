@@ -180,39 +180,23 @@ fn a_message_with_an_invalid_topic_or_properties_gets_a_topic_that_no_route_take
         (publish(b"a\0b", &[]), r"$invalid/a\x00b"),
         (publish(b"\xC3(", &[]), r"$invalid/\xc3("),
         // In turn: content type, response topic, name and value of a user property.
-        (
-            publish(b"t", &[3, 0, 1, 0xFF]),
-            "$invalid/t",
-        ),
-        (
-            publish(b"t", &[8, 0, 1, 0]),
-            "$invalid/t",
-        ),
-        (
-            publish(b"t", &[USER, 0, 1, 0xFF, 0, 0]),
-            "$invalid/t",
-        ),
-        (
-            publish(b"t", &[USER, 0, 0, 0, 1, 0xFF]),
-            "$invalid/t",
-        ),
+        (publish(b"t", &[3, 0, 1, 0xFF]), "$invalid/t"),
+        (publish(b"t", &[8, 0, 1, 0]), "$invalid/t"),
+        (publish(b"t", &[USER, 0, 1, 0xFF, 0, 0]), "$invalid/t"),
+        (publish(b"t", &[USER, 0, 0, 0, 1, 0xFF]), "$invalid/t"),
         // In turn: half a property, an unknown property, and a length that is too long.
         (publish(b"t", &[2, 0]), "$invalid/t"),
-        (
-            publish(b"t", &[0x77, 0]),
-            "$invalid/t",
-        ),
-        (
-            packet(0x32, &[&text(b"t"), &[0, 7, 99, 2]]),
-            "$invalid/t",
-        ),
+        (publish(b"t", &[0x77, 0]), "$invalid/t"),
+        (packet(0x32, &[&text(b"t"), &[0, 7, 99, 2]]), "$invalid/t"),
     ];
     for (unsound, topic) in cases {
         let bytes = [&sound[..], &unsound, &sound].concat();
         let contents: Vec<_> = packets(Protocol::V5, &bytes)
             .into_iter()
             .map(|packet| match packet {
-                Ok(Packet::Publish(publish)) if publish.packet_id == 7 => publish.content.unwrap().topic.to_string(),
+                Ok(Packet::Publish(publish)) if publish.packet_id == 7 => {
+                    publish.content.unwrap().topic.to_string()
+                }
                 other => panic!("{other:?}"),
             })
             .collect();

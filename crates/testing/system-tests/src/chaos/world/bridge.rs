@@ -49,6 +49,8 @@ impl BridgeNode {
         let installation = Installation::with(|monitor| {
             config["bridge"] = json!({ "id": "chaos", "instance_id": name(&node) });
             config["data_dir"] = json!("data");
+            // A volume that can be filled is a tmpfs.
+            config["allow_temporary_data_dir"] = json!(true);
             config["monitor"] = json!({ "listen": format!("127.0.0.1:{monitor}") });
             config["admin"] =
                 json!({ "listen": format!("127.0.0.1:{}", admin.port()), "token": TOKEN });

@@ -66,4 +66,49 @@ pub(super) const BREAKS: &[Break] = &[
         gain: "a loss at a Mosquitto is noticed without a setting",
         step: "let the bridge read `$SYS/broker/publish/messages/dropped`",
     },
+    Break {
+        error: None,
+        gain: "a refusal or a cut costs no message of QoS 0",
+        step: "write `qos: keep` at the binding",
+    },
+    Break {
+        error: None,
+        gain: "a queue is not full while the disk is free",
+        step: "set `limits.disk`",
+    },
+    Break {
+        error: None,
+        gain: "a loop between bridges ends by itself",
+        step: "at the binding removes it",
+    },
+    Break {
+        error: None,
+        gain: "a message without a route is not lost",
+        step: "list topics that you want to drop in `from.except`",
+    },
+    Break {
+        error: Some("the admin token would cross the network"),
+        gain: "no token crosses a network unencrypted by mistake",
+        step: "write `allow_plaintext_credentials: true` in `admin`",
+    },
+    Break {
+        error: None,
+        gain: "strangers cannot send messages to an HTTP source by mistake",
+        step: "`allow_anonymous: true`",
+    },
+    Break {
+        error: None,
+        gain: "no messages wait in memory by mistake",
+        step: "`allow_temporary_data_dir: true`",
+    },
+    Break {
+        error: None,
+        gain: "a known way to lose messages is not overlooked",
+        step: "make the choice that `check` names",
+    },
+    Break {
+        error: None,
+        gain: "a real finding of `check` stands out",
+        step: "use `check --verbose`",
+    },
 ];
