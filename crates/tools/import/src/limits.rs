@@ -67,8 +67,8 @@ pub(crate) fn note(
         ),
         (
             outgoing > 0,
-            "messages of QoS 0 are sent with QoS 1, so only `max_in_flight` of them pass in one round trip; \
-             `qos: 0` at the binding is faster, but a cut can then lose messages",
+            "retained messages of QoS 0 are sent with QoS 1, so only `max_in_flight` of them pass in one round trip; \
+             `qos: 0` at the binding is faster, but a cut can then lose a value",
         ),
         (
             !has_size_limit,
