@@ -20,7 +20,6 @@ mod backoff;
 pub mod bundle;
 mod clock;
 pub mod codec;
-mod document;
 mod entry_id;
 pub mod escape;
 mod event_time;
@@ -59,7 +58,6 @@ pub use clock::{
     ArrivalTime, Clock, ClockHistory, ClockJumps, ClockRepair, ManualClock, SystemClock,
     process_task,
 };
-pub use document::{Document, DocumentFault, Stored};
 pub use entry_id::{EntryId, InvalidEntryId};
 pub use event_time::{EventTime, InvalidEventTime, decimal_to_nanos};
 pub use exchanges::session::{OpenExchanges, SessionExchanges};
@@ -94,6 +92,7 @@ pub use source::{
     Delivery, DiscardReason, DiscardedMessage, FlowControl, MarkOwnedError, RetainedSource, Source,
     SourceConnection, SourceState, SourceWindow, Subscription, UnsettledMessages,
 };
+pub use state::document::{Document, DocumentFault, Stored};
 pub use state::{MemoryState, StateStore};
 pub use step::{
     DeviceFault, Durability, DurableState, InvalidStep, MAX_PART_BYTES, MAX_PARTS, Payload,

@@ -1,5 +1,7 @@
 //! The contract of a store for what the bridge knows about itself (decision 52).
 
+pub(crate) mod document;
+
 use std::collections::BTreeMap;
 use std::fmt;
 use std::future::ready;

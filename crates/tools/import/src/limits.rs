@@ -47,7 +47,7 @@ pub(crate) fn note(
         ),
         (
             outgoing > 0,
-            "an outage writes up to 1 GiB for each route to `data_dir`, with every retained message and not \
+            "an outage can fill the disk budget in `data_dir`, with every retained message and not \
              only the newest, and new messages wait behind these; limit that with `queue` at the bindings",
         ),
         (
@@ -57,7 +57,7 @@ pub(crate) fn note(
         ),
         (
             incoming > 0,
-            "an incoming message that matches no `topic` line is dropped, and Mosquitto passed it on; if the \
+            "an incoming message that matches no `topic` line becomes a dead letter, and Mosquitto passed it on; if the \
              remote broker sends such messages, add their topics to a route",
         ),
         (

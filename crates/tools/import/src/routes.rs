@@ -354,7 +354,9 @@ impl ImportedRoute<'_> {
         if upgrades {
             yaml.field("qos", self.qos);
         } else if self.qos > 0 {
-            yaml.comment("As in Mosquitto, QoS 0 stays 0. Without this line, it is sent with QoS 1.");
+            yaml.comment(
+                "As in Mosquitto, QoS 0 stays 0. Without this line, it is sent with QoS 1.",
+            );
             yaml.field("qos", "keep");
         }
         if outgoing.is_some_and(|options| options.strips_retain) {

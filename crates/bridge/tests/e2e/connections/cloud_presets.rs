@@ -314,7 +314,7 @@ async fn check_shows_the_values_of_a_preset() {
         .cloud("preset: aws-iot")
         .cloud("limits: { rate: 80/s }");
     let installation = Installation::new(&config);
-    let text = stdout_of(&installation, "check FILE").await;
+    let text = stdout_of(&installation, "check FILE --verbose").await;
     for line in [
         "limits.rate: 80/s",
         "limits.bandwidth: 512 KiB/s",

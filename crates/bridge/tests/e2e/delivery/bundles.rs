@@ -15,6 +15,8 @@ use bridge_testkit::{
 use crate::fixture::{Bridge, Fixture, TIMEOUT, publish, subscriber, take_down};
 use crate::retained::repeats::expect_newer_message_last;
 
+/// On MQTT 3.1.1, the file has to name a limit for bundles.
+const HIGH_LIMIT: &str = "limits: { max_message_size: 4 MiB }";
 const BATCH: &str = "batch: { max_messages: 100, linger: 100ms }";
 
 /// A bridge that unpacks the bundles of the route `all`, and takes `sensors/#` from them.
@@ -90,7 +92,8 @@ async fn i08_messages_leave_a_bundle_with_their_flags_properties_expiry_and_orde
         let middle = Mosquitto::builder().config_line("retain_available false");
         let (middle, home) = (middle.config_line("max_qos 1"), Mosquitto::start().await);
         let env = Fixture::to(middle, |config| {
-            config.cloud(&protocol).binding("batch: { linger: 2s }")
+            let config = config.cloud(&protocol).cloud(HIGH_LIMIT);
+            config.binding("batch: { linger: 2s }")
         })
         .await;
         let config = TestConfig::between(env.destination.url(), home.url());
@@ -132,7 +135,8 @@ async fn i05_bundles_shrink_to_the_limit_of_the_broker_however_it_says_so() {
     let too_large = RawPublish::new("sensors/large", noise(4_000));
     let with = async |broker: MosquittoBuilder, protocol: &str, large: Option<RawPublish>| {
         let env = Fixture::to(broker, |config| {
-            config.cloud(format!("protocol: {protocol}")).binding(BATCH)
+            let config = config.cloud(format!("protocol: {protocol}"));
+            config.cloud(HIGH_LIMIT).binding(BATCH)
         })
         .await;
         let mut subscriber = env.subscriber().await;

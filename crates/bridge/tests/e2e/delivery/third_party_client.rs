@@ -133,14 +133,15 @@ async fn cross(protocol: &str) {
         live = subscriber.receive(6) => live,
         never = publishing => never,
     };
-    // The bridge sends a retained message with at least QoS 1, so that a dead connection does not lose it.
-    let states = |retain| {
-        let mut states = each_qos("state", retain);
-        states[0].2 = 1;
-        states
+    // The bridge sends each message with at least QoS 1, so that a dead connection does not lose it.
+    let raised = |prefix, retain| {
+        let mut messages = each_qos(prefix, retain);
+        messages[0].2 = 1;
+        messages
     };
+    let states = |retain| raised("state", retain);
     // MQTT 5 §3.3.1.3: a subscriber that is already there gets no retain flag.
-    let expected = [each_qos("event", false), states(false)].concat();
+    let expected = [raised("event", false), states(false)].concat();
     assert_eq!(live, expected, "{version}");
     assert_eq!(env.drained(6).await.delivered, 6, "{version}");
 
