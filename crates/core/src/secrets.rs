@@ -8,7 +8,8 @@
 use std::fmt::Display;
 
 /// What stands in the place of a quotation.
-const HIDDEN: &str = "(the text needs the role reader)";
+const HIDDEN: &str =
+    "(the text needs the role reader; see `mqtt-bridge status` or the dead letter)";
 const SHORTEST_SECRET: usize = 8;
 /// How often a text may have been escaped: for example a URL in JSON, in the JSON of a gateway.
 const LAYERS: usize = 3;

@@ -329,8 +329,8 @@ pub struct Envelope {
     pub is_routed_by_server: bool,
     /// Whether a message of QoS 0 is published with QoS 1, as long as the binding keeps up.
     pub raises_qos_0: bool,
-    /// Whether the binding marks each message in a user property, and refuses one that comes back.
-    pub marks_loops: bool,
+    /// The binding adds this mark to a user property of each message, and refuses one that comes back with it.
+    pub loop_mark: Option<String>,
     /// The secrets in the headers and parameters. They are masked in the text of an answer.
     pub secrets: Vec<String>,
 }

@@ -78,7 +78,8 @@ mod tests {
 
     use super::*;
 
-    const HIDDEN: &str = "(the text needs the role reader)";
+    const HIDDEN: &str =
+        "(the text needs the role reader; see `mqtt-bridge status` or the dead letter)";
 
     #[test]
     fn the_text_of_a_destination_is_hidden_wherever_it_is_quoted() {

@@ -281,7 +281,7 @@ mod tests {
         let conditions = [condition(ConditionType::DiskFull)];
         assert_eq!(
             readiness(&conditions, Level::Full, Some("active")).1,
-            "not ready\nrole: active\ncritical: disk_full: a\\nHTTP 400 (the text needs the role reader); since 1970-01-01T00:00:00.000Z\n"
+            "not ready\nrole: active\ncritical: disk_full: a\\nHTTP 400 (the text needs the role reader; see `mqtt-bridge status` or the dead letter); since 1970-01-01T00:00:00.000Z\n"
         );
     }
 

@@ -394,16 +394,17 @@ pub(crate) fn read(
     let instance = Some(root.at("bridge").at("instance_id").peek()).filter(|id| !id.is_empty());
     let instance = instance.or_else(|| root.host().hostname().ok());
     let instance = instance.unwrap_or_else(|| root.host().nonce().digits().to_owned());
-    let sessions = table.read(&BridgeContext {
+    let bridge = BridgeContext {
         id: bridge_id.as_ref(),
         instance: &instance,
         data_dir: &data_dir,
         has_shared_store: shared_queue.is_some(),
         memory,
-    });
+    };
+    let sessions = table.read(&bridge);
     routes.apply_changes(bridge_id.as_ref(), &table, &sessions);
     routes.check_durable_steps(&sessions, shared_queue.is_some());
-    let routes = routes::connect(routes, &sessions, shared_queue.is_some());
+    let routes = routes::connect(routes, &sessions, &bridge);
 
     let identities = sessions
         .iter()

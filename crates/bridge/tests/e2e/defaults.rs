@@ -226,3 +226,24 @@ async fn i43_a_bridge_with_data_starts_with_its_exposed_listeners_closed() {
     assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().text(), "x");
     env.until_logged("choice_missing", 1).await;
 }
+
+#[tokio::test]
+async fn i43_an_old_message_does_not_return_behind_a_newer_one_after_a_restart() {
+    let [east, west] = [Mosquitto::start().await, Mosquitto::start().await];
+    let mut there = Bridge::start(&TestConfig::between(east.url(), west.url())).await;
+    let back = Bridge::builder(&TestConfig::between(west.url(), east.url()));
+    let mut back = back.replace("bridge-", "back-").start().await;
+    let mut subscriber = subscriber(west.port()).await;
+    back.stop().await;
+    for state in ["open", "closed"] {
+        there.restart().await;
+        publish(east.port(), [RawPublish::new("door", state)]).await;
+        assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().text(), state);
+    }
+    back.start_again().await;
+    there
+        .until("both have returned", |it| it.dead_letters == 2)
+        .await;
+    back.stop().await;
+    assert_no_more(west.port(), &mut subscriber).await;
+}

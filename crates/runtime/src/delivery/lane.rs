@@ -72,7 +72,6 @@ use crate::delivery::policy::{
     Qos0Fallback, Reconnected, RequestBlame, SendWindow, WritePolicy,
 };
 use crate::delivery::session::{SessionShare, SinkSession};
-use crate::route::loop_mark::LoopMark;
 use crate::settlement::SettlementToken;
 use crate::telemetry::ages::{AgeTracker, ClockReading};
 
@@ -135,10 +134,6 @@ pub(crate) struct Lane {
     blame: Box<dyn Blame>,
     window: SendWindow,
     qos0: Qos0Fallback,
-    /// Whether the log has the fallback to QoS 0 on this connection.
-    has_logged_fallback: bool,
-    /// Set from the first marked message on.
-    loop_mark: Option<LoopMark>,
     writes: WritePolicy,
     memory: MessageMemory,
     keys: KeyMemory,
@@ -177,8 +172,6 @@ impl Lane {
             settings: config.policy_settings(),
             blame: blame_for(&config, session),
             qos0: Qos0Fallback::default(),
-            has_logged_fallback: false,
-            loop_mark: None,
             writes: WritePolicy::default(),
             entries: LaneEntries::default(),
             scheduler: Scheduler::default(),
@@ -327,7 +320,6 @@ impl Lane {
         let now = self.now();
         self.reporter.link_changed();
         self.qos0 = Qos0Fallback::default();
-        self.has_logged_fallback = false;
         self.head.set_failed(
             self.has_queue()
                 || self.entries.has(EntryGroup::Arrived)

@@ -54,7 +54,7 @@ pub(crate) fn outgoing(
         ));
     }
     if stored.stage == MessageStage::Unrouted {
-        let why = "not sent: the route of this binding does not take its topic";
+        let why = "not sent: the route of this binding does not take its topic; add a filter for it, and then redrive it";
         return Err(MappingError::Template(Reason::Unrouted, why.to_owned()));
     }
     match stored.message.expiry_left(stored.received, now) {

@@ -104,6 +104,7 @@ impl BindingFacts<'_> {
                 .or_else(|| self.lost_dead_letters()),
             sending,
             self.failing_step(),
+            self.kept_qos_0(),
         ];
         let all = main.into_iter().chain(self.secondary_symptoms()).flatten();
         all.map(|symptom| symptom.at([self.key.clone()])).collect()
@@ -402,6 +403,20 @@ impl BindingFacts<'_> {
                 .because(cause)
                 .since(since),
         )
+    }
+
+    fn kept_qos_0(&self) -> Option<Symptom> {
+        let (rate, at) = self.lane.activity.qos_0_kept?;
+        if self.now.monotonic >= at + RECENT {
+            return None;
+        }
+        let summary = format!(
+            "{BINDINGS} has sent messages with QoS 0, so a refusal or a lost connection can lose them"
+        );
+        let cause = format!(
+            "more arrive than the {rate} per second that the send window carries with QoS 1"
+        );
+        Some(Symptom::new(Type::Qos0Kept, summary).because(cause))
     }
 
     fn lost_dead_letters(&self) -> Option<Symptom> {

@@ -8,7 +8,7 @@ use bridge_testkit::SeededRng;
 const CODES: [u8; 3] = [0x80, 0x90, 0x99];
 
 /// The destination refuses each message with the code in its topic.
-async fn refusing(mode: DeliveryMode, limit: impl Fn(&mut BindingSpec) + 'static) -> Fixture {
+fn refusing(mode: DeliveryMode, limit: impl Fn(&mut BindingSpec) + 'static) -> Fixture {
     let setup = Setup::new(mode).adjust(move |spec| {
         spec.dead_letters.on_full = OnDeadLettersFull::DiscardCommonest;
         limit(spec);
@@ -46,7 +46,7 @@ async fn kept(fixture: &Fixture, code: u8) -> Vec<u64> {
 #[tokio::test(start_paused = true)]
 async fn i13_a_flood_does_not_push_out_a_rare_refusal() {
     for mode in [DeliveryMode::StoreAndForward, DeliveryMode::Outbox] {
-        let fixture = refusing(mode, |spec| spec.dead_letters.max_entries = 100).await;
+        let fixture = refusing(mode, |spec| spec.dead_letters.max_entries = 100);
         fixture.source.arrive_many(500, "153");
         fixture.source.arrive_many(20, "144");
         fixture.source.arrive_many(500, "153");
@@ -63,7 +63,7 @@ async fn i13_a_flood_does_not_push_out_a_rare_refusal() {
 #[tokio::test(start_paused = true)]
 async fn i13_only_as_many_dead_letters_are_deleted_as_the_new_one_needs() {
     let mode = DeliveryMode::StoreAndForward;
-    let fixture = refusing(mode, |spec| spec.dead_letters.max_bytes = 20_000).await;
+    let fixture = refusing(mode, |spec| spec.dead_letters.max_bytes = 20_000);
     let arrive = |topic, size| {
         fixture.source.arrive_with(topic, |message| {
             let mut payload = message.payload.to_vec();
@@ -90,7 +90,7 @@ async fn i13_each_reason_keeps_its_fair_part_in_any_order_of_refusals() {
     for seed in 0..20 {
         let mut random = SeededRng::new(seed);
         let mode = DeliveryMode::StoreAndForward;
-        let fixture = refusing(mode, |spec| spec.dead_letters.max_entries = LIMIT).await;
+        let fixture = refusing(mode, |spec| spec.dead_letters.max_entries = LIMIT);
         let mut sent = [0; CODES.len()];
         for _ in 0..8 {
             let which = usize::try_from(random.below(3)).unwrap();

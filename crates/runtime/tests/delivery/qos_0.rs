@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bridge_core::QoS;
-use bridge_runtime::BindingSpec;
+use bridge_runtime::{BindingSpec, ConditionType};
 use bridge_runtime_fixture::wait_until;
 use bridge_testkit::{Behaviour, CutMode, RawProperty, ScriptedBroker};
 use tokio::time::sleep;
@@ -79,6 +79,12 @@ async fn i43_qos_0_keeps_up_on_a_long_line_and_gets_its_verdicts_back_when_the_l
         stream(&world, 1_000, 10).await;
         let arrived = received(&world).len();
         assert!(arrived > 9_500, "{arrived} of 10,000 have arrived");
+        let conditions = world.fixture.runtime.overview().check().conditions;
+        assert!(
+            conditions
+                .iter()
+                .any(|it| it.kind == ConditionType::Qos0Kept)
+        );
         stream(&world, 50, 10).await;
         wait_until("all", || received(&world).len() == 10_500).await;
         let all = received(&world);

@@ -65,7 +65,7 @@ pub(super) fn check_on_disk(field: &Cursor<'_>, folder: &FilePath) {
                 "`{}` is in memory (tmpfs), so waiting messages and dead letters would not outlive a reboot",
                 field.shown()
             ),
-            "name a folder on a disk, or accept that with `allow_temporary_data_dir: true`",
+            "name a folder on a disk, or accept that with `allow_temporary_data_dir: true`, and set `limits.disk` to what the memory can spare",
         );
     }
 }

@@ -17,7 +17,8 @@ use bridge_runtime::{
     BindingSection, BindingSpec, RetainPolicy, RouteDirection, RouteSection, RouteSpec,
 };
 use bridge_transport_kit::{
-    ConfiguredSession, EchoCause, RouteContext, SourceUse, TransportProvider as _, accept_template,
+    BridgeContext, ConfiguredSession, EchoCause, RouteContext, SourceUse, TransportProvider as _,
+    accept_template,
 };
 
 use super::archive::ArchiveSections;
@@ -134,10 +135,10 @@ fn warn_of_save_intervals(routes: &[PendingRoute<'_>], sessions: &mut SessionTab
 pub(super) fn connect(
     mut pending: PendingRoutes<'_>,
     sessions: &BTreeMap<Name, ConfiguredSession>,
-    has_shared_store: bool,
+    bridge: &BridgeContext<'_>,
 ) -> Vec<RouteSpec> {
     for route in &mut pending.routes {
-        defaults::apply(route, sessions, has_shared_store);
+        defaults::apply(route, sessions, bridge);
     }
     let servers = sessions
         .iter()

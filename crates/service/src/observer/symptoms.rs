@@ -28,7 +28,10 @@ pub(crate) fn losses(session: &Name, stats: &SessionStats) -> impl Iterator<Item
             stats.deleted_unread,
             "messages that the server deleted before the bridge had read them",
         ),
-        (stats.too_large, "messages larger than max_packet_size"),
+        (
+            stats.too_large,
+            "messages larger than max_packet_size, which by default is 1/32 of limits.memory",
+        ),
         (
             stats.dropped_qos0,
             "messages of QoS 0 without room in the bridge",

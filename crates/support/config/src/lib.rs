@@ -44,6 +44,7 @@ mod references;
 mod report;
 mod scalar;
 mod schema;
+mod secret_names;
 mod secrets;
 mod suggest;
 mod walk;

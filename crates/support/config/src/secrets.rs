@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use super::secret_names::names_a_secret;
 use super::yaml::{MapEntry, Node, Value};
 
 /// What a message shows in the place of a secret.
@@ -139,38 +140,6 @@ pub(crate) fn is_reference(text: &str) -> bool {
     text.strip_prefix("${")
         .and_then(|rest| rest.strip_suffix('}'))
         .is_some_and(|name| name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_'))
-}
-
-pub(crate) fn names_a_secret(key: &str) -> bool {
-    let key = key.to_ascii_lowercase();
-    if key.ends_with("file") || key.ends_with("files") {
-        return false;
-    }
-    [
-        "pass",
-        "pwd",
-        "secret",
-        "token",
-        "credential",
-        "header",
-        "authoriz",
-        "cookie",
-        "properties",
-        "query",
-        "access_key",
-    ]
-    .iter()
-    .any(|word| key.contains(word))
-        && ![
-            "allow_plaintext_credentials",
-            "access_key_id",
-            "forward_headers",
-        ]
-        .contains(&key.as_str())
-        || strsim::osa_distance(&key, "password") <= 3
-        || strsim::osa_distance(&key, "headers") <= 2
-        || strsim::osa_distance(&key, "token") <= 1
-        || strsim::osa_distance(&key, "secret") <= 1
 }
 
 #[cfg(test)]

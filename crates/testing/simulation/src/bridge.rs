@@ -246,7 +246,7 @@ fn spec(binding: &Binding) -> BindingSpec {
         max_hops: None,
         envelope: bridge_core::Envelope {
             raises_qos_0: true,
-            marks_loops: true,
+            loop_mark: Some(format!("{}/{}", binding.route, binding.name)),
             ..bridge_core::Envelope::default()
         },
         response_topics: [].into(),

@@ -321,7 +321,7 @@ impl CheckedSession {
                 "a source with a suffix has to name its `session_mode`: the broker keeps nothing for an ephemeral \
                  session, so it loses messages when a replica restarts",
                 &format!(
-                    "if the hostnames never change, write {DURABLE_MEMBER}; otherwise use `session_mode: exclusive` \
+                    "if the hostnames never change, write {DURABLE_MEMBER}; otherwise use `session_mode: exclusive` with a `lease`, \
                      instead of the suffix; to accept the loss, write `session_mode: ephemeral`"
                 ),
             );
@@ -344,7 +344,7 @@ impl CheckedSession {
                 item.warn(
                     "with `client_id_suffix` and without `$share`, each replica receives and sends every message of this filter",
                     "write `$share/<group>/` before the filter, or use `session_mode: exclusive` instead of the suffix; if each \
-                     replica needs every message, and its hostname never changes, write `${HOSTNAME}` in `client_id` instead of the suffix",
+                     replica needs every message, and its hostname never changes, write `${HOSTNAME}` in `client_id` instead of the suffix, and export that variable",
                 );
             }
         }

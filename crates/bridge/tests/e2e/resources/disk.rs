@@ -280,7 +280,7 @@ async fn i34_the_trail_gives_way_to_the_messages_of_an_outage() {
         TIMEOUT,
         async || {
             publish(two.env.source.port(), [RawPublish::new("long/a", "1")]).await;
-            let checked = stdout_of(&two.env.installation, "check FILE").await;
+            let checked = stdout_of(&two.env.installation, "check FILE --verbose").await;
             checked
                 .contains("latest rate in the trail")
                 .then_some(checked)

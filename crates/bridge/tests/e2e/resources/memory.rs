@@ -721,10 +721,10 @@ async fn i34_many_large_request_bodies_at_once_wait_for_memory() {
 #[tokio::test]
 async fn i34_check_says_how_many_messages_the_memory_lets_wait() {
     let config = || TestConfig::between("mqtt://a", "mqtt://b");
-    for (memory, is_limit) in [("64 MiB", true), ("1 GiB", false)] {
-        let limits = format!("limits: {{ memory: {memory} }}");
-        let installation = Installation::new(&config().top(limits));
-        let answer = stdout_of(&installation, "check FILE").await;
+    for (queue, is_limit) in [("max_entries: 1000000", true), ("max_entries: 1000", false)] {
+        let config = config().binding(format!("queue: {{ {queue} }}"));
+        let installation = Installation::new(&config.top("limits: { memory: 64 MiB }"));
+        let answer = stdout_of(&installation, "check FILE --verbose").await;
         assert_eq!(
             answer.contains("lets 516096 messages wait"),
             is_limit,

@@ -380,7 +380,7 @@ async fn ordered_by_can_be_added_and_removed_and_check_says_when_it_is_missing()
             })
             .await;
             assert_eq!(env.equal_values().await.len(), TOPICS);
-            let checked = stdout_of(&env.installation, "check FILE").await;
+            let checked = stdout_of(&env.installation, "check FILE --verbose").await;
             assert_eq!(
                 checked.contains("only one side may write"),
                 !is_ordered,

@@ -40,7 +40,7 @@ pub struct LaneConfig {
     pub(crate) metrics: BindingMetrics,
     /// The delays between retries.
     pub(crate) backoff: Backoff,
-    /// The random numbers for the delays and for the loop mark.
+    /// The random numbers for the delays.
     pub(crate) random: fn() -> u32,
     /// Records what became of each message.
     pub(crate) trail: Trail,

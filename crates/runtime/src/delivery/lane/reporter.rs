@@ -87,6 +87,8 @@ pub(crate) struct LaneActivity {
     /// How many messages were delivered, were dropped by a policy, and became dead letters.
     pub(crate) delivered: u64,
     pub(crate) dropped: u64,
+    /// The rate of the send window when the lane last fell back to QoS 0, and that monotonic time.
+    pub(crate) qos_0_kept: Option<(u64, Duration)>,
     /// When a dead letter was last dropped for lack of room, on the monotonic clock.
     pub(crate) dead_letter_lost_at: Option<Duration>,
     pub(crate) dead_lettered: u64,
@@ -696,6 +698,10 @@ impl Reporter {
         for _ in counted.unwrap_or(0)..waiting {
             self.config.metrics.dead_letter_overflow(policy);
         }
+    }
+
+    pub(super) const fn qos_0_kept(&mut self, window_rate: u64, now: Duration) {
+        self.activity.qos_0_kept = Some((window_rate, now));
     }
 
     /// A new or an old dead letter was dropped, because there was no room.

@@ -3,11 +3,10 @@
 //! [marks the message](crate::route::loop_mark).
 
 use bridge_core::{ConnectionLimits, LinkState, Message, QoS, Reason, StoredMessage};
-use tracing::info;
 
 use super::Lane;
 use crate::delivery::order::EntryGroup;
-use crate::route::loop_mark::{LoopMark, remove_marks};
+use crate::route::loop_mark::{add_mark, has_mark, remove_marks};
 use crate::route::mapping::MappingError;
 
 /// Room for the mark, and for the parts of a packet that [`Message::size`] leaves out. A message with less
@@ -43,17 +42,8 @@ impl Lane {
             in_flight >= self.config.spec.max_in_flight.get().into() || (waits_in_sink && is_full())
         };
         let now = self.now();
-        if let Some(rate) = self.qos0.review(has_backlog, is_window_full, now)
-            && !std::mem::replace(&mut self.has_logged_fallback, true)
-        {
-            info!(
-                event = "qos_0_kept",
-                route = %self.config.key.route,
-                binding = %self.config.key.binding,
-                window_rate = rate,
-                "more messages arrive than the send window carries with QoS 1, so messages of QoS 0 \
-                 keep their QoS while this lasts; `qos: 1` at the binding lets them wait instead"
-            );
+        if let Some(rate) = self.qos0.review(has_backlog, is_window_full, now) {
+            self.reporter.qos_0_kept(rate, now);
         }
     }
 
@@ -62,7 +52,7 @@ impl Lane {
     /// # Errors
     /// The message has this mark already. A redriven or resent message may pass again.
     pub(super) fn mark(
-        &mut self,
+        &self,
         message: &mut Message,
         is_from_operator: bool,
         limits: &ConnectionLimits,
@@ -73,25 +63,21 @@ impl Lane {
             .maximum_packet_size
             .is_none_or(|most| size <= most.into());
         let pairs = &mut message.properties.user_properties;
-        if !envelope.marks_loops {
+        let Some(mark) = &envelope.loop_mark else {
             // On MQTT 3.1.1, the marks of other bridges would count as lost properties.
             if !self.config.orders_by_key() {
                 remove_marks(pairs);
             }
             return Ok(());
-        }
-        let random = self.config.random;
-        let mark = self
-            .loop_mark
-            .get_or_insert_with(|| LoopMark::new(random()));
-        match (mark.is_in(pairs), is_from_operator) {
+        };
+        match (has_mark(pairs, mark), is_from_operator) {
             (true, false) => {
-                let why = "not sent: this binding has sent the message before, and another bridge or \
-                           a client has brought it back; give the two directions different topics, or \
-                           use one bridge with `direction: both`";
+                let why = "not sent: the destination already has this message, and another bridge or a \
+                           client has brought it back, so delete it; give the two directions different \
+                           topics, or use one bridge with `direction: both`";
                 return Err(MappingError::Template(Reason::TooManyHops, why.to_owned()));
             }
-            (false, _) if has_room => mark.add_to(pairs),
+            (false, _) if has_room => add_mark(pairs, mark),
             _ => {}
         }
         Ok(())

@@ -140,6 +140,9 @@ condition_types! {
     /// A broker does not use QoS 2, although a route asks for it (I39).
     QosLowered "qos_lowered", Warning, "BridgeSubscriptionRefused",
         "allow QoS 2 at the broker; if it has none, declare `limits.max_qos: 1` at the session, and let the receiver tolerate duplicates";
+    /// The send window has recently not kept up, so messages have kept their QoS 0.
+    Qos0Kept "qos_0_kept", Warning, "BridgeMessagesDropped",
+        "raise the window of the broker, or `connections` of the session; or choose with `qos: keep` or `qos: 1` at the binding";
     /// The records of retained topics have recently reached their limit, and some were forgotten.
     RetainedRecordsFull "retained_records_full", Warning, "BridgeRetainedRecordsFull",
         "raise `limits.memory`; until then, an old retained message can come back on a two-way route, and a redriven one can lose its retain flag";

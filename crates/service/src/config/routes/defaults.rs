@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::num::NonZeroU16;
 
-use bridge_core::{Name, QoS};
+use bridge_core::{BindingKey, Name, QoS, digest_of};
 use bridge_runtime::{BindingSpec, LOOP_PROPERTY};
 use bridge_transport::{Protocol, SessionConfig};
-use bridge_transport_kit::ConfiguredSession;
+use bridge_transport_kit::{BridgeContext, ConfiguredSession};
 
 use super::PendingRoute;
 
@@ -17,7 +17,7 @@ const DATABASE_BYTES: u64 = 1 << 30;
 pub(super) fn apply(
     route: &mut PendingRoute<'_>,
     sessions: &BTreeMap<Name, ConfiguredSession>,
-    has_shared_store: bool,
+    bridge: &BridgeContext<'_>,
 ) {
     let spec = &mut route.spec;
     let asks_for_qos_0 = spec
@@ -28,7 +28,7 @@ pub(super) fn apply(
         if asks_for_qos_0 && !section.has("qos") {
             binding.envelope.raises_qos_0 = false;
         }
-        if has_shared_store {
+        if bridge.has_shared_store {
             limit_bytes(binding);
         }
         let Some(session) = sessions.get(&binding.sink) else {
@@ -37,7 +37,10 @@ pub(super) fn apply(
         if !section.has("max_in_flight") {
             binding.max_in_flight = max_in_flight(binding, session);
         }
-        binding.envelope.marks_loops = marks_loops(binding, session);
+        binding.envelope.loop_mark = marks_loops(binding, session).then(|| {
+            let ends = sessions.get(&spec.source).into_iter().chain([session]);
+            loop_mark(bridge.instance, &binding.queue_key, ends)
+        });
     }
 }
 
@@ -75,4 +78,16 @@ fn marks_loops(binding: &BindingSpec, session: &ConfiguredSession) -> bool {
     let is_declared = binding.max_hops.is_some()
         || headers.any(|(name, _)| name.eq_ignore_ascii_case(LOOP_PROPERTY));
     !is_declared && (mqtt.protocol == Protocol::V5 || binding.bundling().is_some())
+}
+
+/// A mark that stays the same across restarts. The bridges of a chain may have the same names, but then they
+/// differ in their brokers or run on different machines.
+fn loop_mark<'a>(
+    instance: &str,
+    queue: &BindingKey,
+    sessions: impl Iterator<Item = &'a ConfiguredSession>,
+) -> String {
+    let servers: Vec<_> = sessions.map(|it| it.servers.join(",")).collect();
+    let digest = digest_of(format!("{instance} {queue} {}", servers.join(" ")).as_bytes());
+    format!("{:08x}", digest >> 32)
 }

@@ -11,7 +11,7 @@ use super::{ConfigErrors, Report};
 use crate::file;
 use crate::file::ReadFileError;
 use crate::parse_error::ParseError;
-use crate::secrets::names_a_secret;
+use crate::secret_names::names_a_secret;
 
 /// The largest file that is read. A configuration with a thousand routes is much smaller.
 const MAX_BYTES: u64 = 1024 * 1024;

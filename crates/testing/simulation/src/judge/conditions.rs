@@ -240,6 +240,7 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         Type::DestinationRefusing => {
             refusal || plan.max_packet_size.is_some() || plan.bottleneck.is_some()
         }
+        Type::Qos0Kept => plan.messages.iter().any(|(_, it)| it.qos == 0),
         Type::CounterJumped => plan.meters.is_some(),
         Type::ClockBehind | Type::ClockCorrected => {
             plan.has(|trouble| matches!(trouble, Trouble::Jump(_) | Trouble::GatewayPowerCut(_)))

@@ -193,7 +193,7 @@ impl SubscriberMachine {
                 broker = broker.endpoint,
                 "the broker has a session with this client id that this bridge does not \
                  remember: if the session has topic filters that are not configured, their \
-                 messages are acknowledged and dropped, and a message that also matches a configured \
+                 messages become dead letters, and a message that also matches a configured \
                  filter may arrive twice; after a switch from a bridge with the same filters, this is \
                  harmless; otherwise move the routes to a session with a new client id, with `from.moved_from`"
             ),

@@ -417,7 +417,7 @@ async fn i42_a_false_count_is_left_out_although_the_bridge_is_killed_behind_it()
     env.bridge.start_again().await;
     env.publish([reading(40, 9_003), reading(60, 9_004)]).await;
     assert_eq!(next(&mut receiver).await, json!([4, 0, 1]));
-    env.until_status("is left out: t/a").await;
+    env.until_status("is left out: “t/a”").await;
 }
 
 #[tokio::test]
