@@ -21,6 +21,7 @@ pub(crate) fn run(args: &LongArgs) -> Result<()> {
     let seconds = ["--seconds".to_owned(), args.seconds.to_string()];
     report.run(TaskStep::cargo("simulate", "xtask simulate").args(&seconds))?;
     report.run(TaskStep::cargo("chaos", "xtask chaos").args(&seconds))?;
+    report.run(TaskStep::cargo("recipes", "xtask chaos --recipes"))?;
     other_builds(&mut report)?;
     test::build_and_run(&mut report, Suite::Long, test::ALL_PROGRAMS, "all()")?;
     report.run(TaskStep::cargo("admin API", "xtask schemathesis"))?;

@@ -1,6 +1,7 @@
 //! Runs the fault test of `crates/testing/system-tests/src/chaos`, many plans side by side.
 
 mod lines;
+mod recipes;
 
 use std::fs;
 use std::hash::{BuildHasher as _, RandomState};
@@ -31,6 +32,9 @@ pub(crate) struct ChaosArgs {
     /// Run on slow lines that carry IP packets, beside Mosquitto's bridge
     #[arg(long, conflicts_with_all = ["profile", "without"])]
     lines: bool,
+    /// Run the recipes and the file in the README (`readme`), or only those named, with stock and with prepared brokers
+    #[arg(long, value_name = "NAME", num_args = 0.., require_equals = true, value_delimiter = ',', conflicts_with_all = ["scenarios", "lines", "profile", "seconds", "length", "without"])]
+    recipes: Option<Vec<String>>,
     /// Use only these profiles
     #[arg(long, value_delimiter = ',')]
     profile: Vec<Profile>,
@@ -49,9 +53,6 @@ pub(crate) struct ChaosArgs {
     /// How many runs go on at a time. The default is four for each core
     #[arg(long, short)]
     jobs: Option<NonZeroUsize>,
-    /// Changes nothing: the known failures of the book always fail a run
-    #[arg(long, hide = true)]
-    strict: bool,
     /// Test this executable instead of building one
     #[arg(long, value_name = "FILE")]
     bridge: Option<PathBuf>,
@@ -74,6 +75,9 @@ impl ChaosArgs {
 pub(crate) fn run(args: &ChaosArgs) -> Result<()> {
     if args.lines {
         return lines::run(args);
+    }
+    if let Some(names) = &args.recipes {
+        return recipes::run(args, names);
     }
     let scenarios = args
         .scenarios

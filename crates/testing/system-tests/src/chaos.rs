@@ -5,7 +5,8 @@
 //! history: what publishers had acknowledged, what has passed the line from the source, what receivers
 //! got, the final retained messages, and what the bridge has told its operator.
 //!
-//! [`line`](mod@line) has the runs on a slow line, beside Mosquitto's bridge.
+//! [`line`](mod@line) has the runs on a slow line, beside Mosquitto's bridge. [`recipes`] has those with the
+//! files that users begin with.
 
 mod anomaly;
 mod history;
@@ -14,6 +15,7 @@ pub mod line;
 mod meters;
 mod plan;
 mod profile;
+pub mod recipes;
 mod world;
 
 use std::path::Path;

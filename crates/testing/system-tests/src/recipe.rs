@@ -1,6 +1,9 @@
 //! Runs a recipe from its file in `config/`, with the commands of its page. Only the addresses are replaced,
 //! and a monitor is added.
 
+pub mod catalog;
+pub mod site;
+
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
