@@ -330,12 +330,7 @@ fn release(folder: &Path, version: &[&str]) -> Result<()> {
         "no commit \"{subject}\": run `git fetch --unshallow`"
     );
     let repository = format!("file://{}", root().display());
-    let package = if version == ["0.2.0"] {
-        "bridge"
-    } else {
-        "mqtt-bridge"
-    };
-    let mut arguments = vec![package, "--git", &repository, "--rev", commit.trim()];
+    let mut arguments = vec!["mqtt-bridge", "--git", &repository, "--rev", commit.trim()];
     arguments.extend(["--debug", "--no-default-features", "--features", "postgres"]);
     // A newer compiler has lints that the release could not know.
     arguments.extend(["--config", "build.rustflags=['--cap-lints=allow']"]);

@@ -53,7 +53,7 @@ pub const NPM_PACKAGES: [&str; 6] = [
 pub const GENERATOR_PACKAGES: [&str; 1] = ["openapi-python-client==0.29.1"];
 
 /// The release from which the tests upgrade.
-pub const PREVIOUS_RELEASE: &str = "0.2.0";
+pub const PREVIOUS_RELEASE: &str = "0.3.0";
 
 /// The environment variable in which `xtask` names the executable that it has just built.
 pub const EXECUTABLE_VARIABLE: &str = "TESTED_EXECUTABLE";

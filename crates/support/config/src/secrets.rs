@@ -76,8 +76,8 @@ fn mask_key(
         && (secret || names_a_secret(name.trim_end_matches(SEPARATORS)) || contains_a_secret(key));
     let kept = if is_secret {
         name
-    } else if follows_secret && !key.contains(':') {
-        // In `{password: a,b}`, the comma ends the password.
+    } else if (secret || follows_secret) && !key.contains(':') {
+        // `password: {a}` is a map with the key `a`. In `{password: a,b}`, the comma ends the password.
         ""
     } else {
         return false;

@@ -93,7 +93,9 @@ async fn run_all(
             Ok(judgement) => {
                 println!("FAILED  {plan}: {judgement}\n  the log is in target/chaos/{plan}");
             }
-            Err(_) => println!("FAILED  {plan}: the run could not be finished; the reason is above"),
+            Err(_) => {
+                println!("FAILED  {plan}: the run could not be finished; the reason is above")
+            }
         }
         println!(
             "  repeat: cargo xtask chaos --recipes={} --seed {}",

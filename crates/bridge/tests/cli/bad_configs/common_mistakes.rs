@@ -185,6 +185,7 @@ fn a_secret_is_not_shown_however_it_is_mistyped() {
         ("no colon", admin("{token hunter2}")),
         ("a comma", admin("{token: abc,hunter2}")),
         ("a brace", session("password: {a}hunter2")),
+        ("braces, and a typo", session("pasword: {hunter2}")),
         ("a login", session("proxy: {url:http://u:hunter2@h:1}")),
         ("a header", header("{X-Key:hunter2}")),
         ("braces in a header", header("{ X-Key: \"a{hunter2}\" }")),

@@ -143,9 +143,8 @@ async fn upgrade(database: Option<&Postgres>) {
     let [arrived, repeats] = arrivals(&mut receiver, expected(30)).await;
     assert_results(&arrived);
     assert_eq!(order_numbers(&arrived), (0..30).collect::<Vec<_>>());
-    // The previous release has kept no record of its exchanges, so only these may come twice.
     let doubled = order_numbers(&repeats);
-    assert!(doubled.iter().all(|number| *number < 10), "{doubled:?}");
+    assert!(doubled.is_empty(), "{doubled:?}");
     until_both_have([&plant, &cloud], "new").await;
     bridge.stop().await;
 
