@@ -81,8 +81,8 @@ struct LoadArgs {
     /// Let each message pass a filter and a transform. Needs --brokers minimal
     #[arg(long, conflicts_with = "payload")]
     steps: bool,
-    /// The QoS of the messages. QoS 2 needs Mosquitto as brokers
-    #[arg(long, default_value_t = 1, value_parser = value_parser!(u8).range(1..=2))]
+    /// The QoS of the messages. QoS 0 and 2 need Mosquitto as brokers
+    #[arg(long, default_value_t = 1, value_parser = value_parser!(u8).range(0..=2))]
     qos: u8,
     /// Use TLS to the destination. Needs Mosquitto as brokers
     #[arg(long)]
@@ -201,11 +201,12 @@ fn loads(args: &LoadArgs) -> Result<Vec<(Load, Vec<Contender>)>> {
     {
         bail!("--routes, --fan-out and --steps need --brokers minimal");
     }
-    if (args.qos == 2 || args.tls) && args.brokers == BrokerKind::Minimal {
-        bail!("the minimal brokers have no QoS 2 and no TLS: leave out --brokers minimal");
+    if (args.qos != 1 || args.tls) && args.brokers == BrokerKind::Minimal {
+        bail!("the minimal brokers have only QoS 1, and no TLS: leave out --brokers minimal");
     }
     let load = |&window: &u16| {
-        let most = args.rtt.map(|_| MOST_WINDOWS * u64::from(window));
+        let is_held_by_window = args.rtt.is_some() && args.qos > 0;
+        let most = is_held_by_window.then(|| MOST_WINDOWS * u64::from(window));
         let load = Load {
             messages: args.messages.min(most.unwrap_or(u64::MAX)),
             payload: usize::try_from(args.payload)?,

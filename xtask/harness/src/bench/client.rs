@@ -26,15 +26,15 @@ pub(super) fn connect(port: u16, connect: RawConnect) -> Result<TcpStream> {
     }
 }
 
-/// Subscribes to all messages of the benchmark, with QoS 1.
-pub(super) fn subscribe(socket: &TcpStream, protocol: ProtocolLevel) -> Result<()> {
+/// Subscribes to all messages of the benchmark.
+pub(super) fn subscribe(socket: &TcpStream, protocol: ProtocolLevel, qos: u8) -> Result<()> {
     let subscribe = RawPacket::Subscribe(RawSubscribe {
         id: 1,
-        filters: vec![(FILTER.to_owned(), 1)],
+        filters: vec![(FILTER.to_owned(), qos)],
         ..RawSubscribe::default()
     });
     match ask(socket, &subscribe, protocol)? {
-        RawPacket::SubAck(answer) if answer.codes == [1] => Ok(()),
+        RawPacket::SubAck(answer) if answer.codes == [qos] => Ok(()),
         other => bail!("a broker does not grant a subscription: {other:?}"),
     }
 }

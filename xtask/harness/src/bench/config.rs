@@ -116,7 +116,8 @@ impl BridgeConfig<'_> {
                 "  bench-{route}:\n    from: {{ session: source, topics: [\"{}\"], qos: {} }}\n    \
                  delivery: {delivery}",
                 filter_of(route),
-                way.load.qos
+                // With `qos: 0`, the bridge would not publish as it does by default.
+                way.load.qos.max(1)
             );
             if way.load.steps {
                 let _ = writeln!(yaml, "    steps: {STEPS}");

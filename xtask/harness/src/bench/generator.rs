@@ -69,7 +69,7 @@ impl Generator {
         };
         let publisher = client(source.port(), "bench-publisher")?;
         let receiver = client(destination.port(), "bench-receiver")?;
-        subscribe(&receiver, ProtocolLevel::V311)?;
+        subscribe(&receiver, ProtocolLevel::V311, load.qos.min(1))?;
         for socket in [&publisher, &receiver] {
             socket.set_nonblocking(true)?;
         }
@@ -105,7 +105,8 @@ impl Generator {
             }
             to_source.drain(..write_some(&self.publisher, &to_source)?);
             to_destination.drain(..write_some(&self.receiver, &to_destination)?);
-            if arrived == messages && answered == messages && to_destination.is_empty() {
+            let is_answered = answered == messages || self.load.qos == 0;
+            if arrived == messages && is_answered && to_destination.is_empty() {
                 return Ok(timings);
             }
             let next = self.load.due(sent).saturating_sub(now);
@@ -145,7 +146,7 @@ impl Generator {
                     timings
                         .latencies
                         .push(now.saturating_sub(message.published));
-                    to_destination.extend_from_slice(&message.puback);
+                    to_destination.extend(message.puback.iter().flatten());
                     Ok(true)
                 })?;
                 passage.flush(io::sink())?;

@@ -45,7 +45,7 @@ pub(super) struct Load {
     pub(super) fan_out: u8,
     /// Whether the payloads are JSON, and each route has a filter and a transform.
     pub(super) steps: bool,
-    /// The QoS from the publisher to the destination broker: 1 or 2. The receiver always uses QoS 1.
+    /// The QoS of the publisher. The receiver uses at most QoS 1.
     pub(super) qos: u8,
     /// Whether the contender uses TLS to the destination.
     pub(super) tls: bool,

@@ -38,6 +38,8 @@ static READINGS: LazyLock<String> = LazyLock::new(|| {
 pub(super) struct MessageFormat {
     /// For each topic, the beginning of its packets up to the packet identifier.
     heads: Vec<Vec<u8>>,
+    /// A packet of QoS 0 has no identifier.
+    id_bytes: usize,
     /// The empty properties of MQTT 5.
     properties: &'static [u8],
     /// The length of the payload after the stamp.
@@ -57,7 +59,7 @@ pub(super) struct ArrivedMessage {
     pub(super) number: u64,
     /// When it was published, counted from the beginning of the run.
     pub(super) published: Duration,
-    pub(super) puback: [u8; 4],
+    pub(super) puback: Option<[u8; 4]>,
 }
 
 /// How the messages of a run have arrived.
@@ -75,15 +77,17 @@ impl MessageFormat {
             ProtocolLevel::V311 => &[],
             ProtocolLevel::V5 => &[0],
         };
+        let id_bytes = if load.qos == 0 { 0 } else { 2 };
         let head = |topic| {
             let mut head = Vec::new();
             let publish = RawPublish::new(load.topic(topic), vec![0; load.payload]);
             publish.qos(load.qos).put_as(&mut head, protocol);
-            head.truncate(head.len() - load.payload - properties.len() - 2);
+            head.truncate(head.len() - load.payload - properties.len() - id_bytes);
             head
         };
         Self {
             heads: (0..load.topics()).map(head).collect(),
+            id_bytes,
             properties,
             filling: load.payload - STAMP_BYTES,
             readings: READINGS.as_bytes(),
@@ -97,7 +101,9 @@ impl MessageFormat {
         let nanos = u64::try_from(now.as_nanos()).unwrap_or(u64::MAX);
         let head = self.heads.get(topic_index(number, self.heads.len()));
         out.extend_from_slice(head.map_or(&[], Vec::as_slice));
-        out.extend_from_slice(&id.to_be_bytes());
+        if self.id_bytes > 0 {
+            out.extend_from_slice(&id.to_be_bytes());
+        }
         out.extend_from_slice(self.properties);
         if self.is_json {
             let end = out.len() + STAMP_BYTES + self.filling;
@@ -123,18 +129,18 @@ impl MessageFormat {
         }
     }
 
-    /// Reads a PUBLISH of QoS 1. `body` begins after the length of the packet.
+    /// Reads a PUBLISH of at most QoS 1. `body` begins after the length of the packet.
     pub(super) fn read(&self, body: &[u8]) -> Result<ArrivedMessage> {
         let read = || {
             let (length, rest) = body.split_first_chunk()?;
             let after_topic = rest.get(usize::from(u16::from_be_bytes(*length))..)?;
-            let (&[high, low], rest) = after_topic.split_first_chunk()?;
+            let (id, rest) = after_topic.split_at_checked(self.id_bytes)?;
             let payload = rest.len().checked_sub(STAMP_BYTES + self.filling)?;
             let (number, nanos) = self.stamp(rest.get(payload..)?)?;
             Some(ArrivedMessage {
                 number,
                 published: Duration::from_nanos(nanos),
-                puback: [0x40, 2, high, low],
+                puback: id.first_chunk().map(|&[high, low]| [0x40, 2, high, low]),
             })
         };
         read().context("a message that is not from this benchmark")
@@ -207,7 +213,7 @@ mod tests {
             let expected = ArrivedMessage {
                 number: 5,
                 published,
-                puback: [0x40, 2, 0, 6],
+                puback: Some([0x40, 2, 0, 6]),
             };
             assert_eq!(format.read(&frame.body).unwrap(), expected);
             let RawPacket::Publish(packet) = RawPacket::decode_as(frame, protocol).unwrap() else {

@@ -257,7 +257,9 @@ impl BrokerClient {
                     let latency = now.saturating_sub(message.published);
                     run.timings.latencies.push(latency);
                     run.timings.took = now;
-                    self.output.extend_from_slice(&message.puback);
+                    if let Some(puback) = message.puback {
+                        self.output.extend_from_slice(&puback);
+                    }
                     arrived += 1;
                 }
                 _ => {
@@ -332,7 +334,7 @@ mod tests {
     fn a_message_out_of_the_order_of_its_topic_fails_the_run() {
         let brokers = MinimalBrokers::start(LOAD).unwrap();
         let source = connect(brokers.source_port, RawConnect::default()).unwrap();
-        subscribe(&source, ProtocolLevel::V5).unwrap();
+        subscribe(&source, ProtocolLevel::V5, 1).unwrap();
         let destination = connect(brokers.destination_port, RawConnect::default()).unwrap();
         let run = thread::spawn(move || brokers.carry(100));
         // The run has begun when the source sends.

@@ -50,7 +50,7 @@ pub(super) fn run(args: &RelayArgs) -> Result<()> {
     };
     let destination = client(args.destination, "relay-destination")?;
     let source = client(args.source, "relay-source")?;
-    subscribe(&source, ProtocolLevel::V5)?;
+    subscribe(&source, ProtocolLevel::V5, 1)?;
     for socket in [&source, &destination] {
         socket.set_nonblocking(true)?;
     }
