@@ -186,19 +186,19 @@ impl World<'_> {
         self.devices.ping().await.unwrap();
     }
 
-    /// Waits until the first route of the bridge at the source has all messages. A message of QoS 0 that is still on
+    /// Waits until the bridge at the source has all messages. A message of QoS 0 that is still on
     /// its way there would be lost in the next fault. If some never come, the judge names them.
     async fn until_received(&mut self) {
-        let routes = self.plan.text.split_once("\nroutes:\n").unwrap().1;
-        let route = match self.plan.name.as_str() {
-            "metered-cloud" => "readings",
-            _ => routes.trim_start().split_once(':').unwrap().0,
+        let from = self.plan.text.split_once("session: ").unwrap().1;
+        let session = match self.plan.name.as_str() {
+            "metered-cloud" => "plant",
+            _ => from.split_once([',', '\n']).unwrap().0,
         };
         let bridge = &self.site.bridges.last().unwrap().bridge;
         let began = Instant::now();
         loop {
             let metrics = bridge.metrics().await;
-            let received = metrics.whole("bridge_source_received_total", &[("route", route)]);
+            let received = metrics.whole("bridge_source_received_total", &[("session", session)]);
             let received = received.unwrap();
             if received >= self.awaited || began.elapsed() > TIMEOUT / 4 {
                 self.awaited = received;
