@@ -232,7 +232,10 @@ fn topic_lines_become_routes() {
             "topic \"a b/#\" out 1 \"c d/\" \"\"",
             r#"topics: ["c d/a b/#"]"#,
         ),
-        ("topic $share/g/a/# in 1 l/ \"\"", "session: c-local queue"),
+        (
+            "topic $share/g/a/# in 1 l/ \"\"",
+            "session: c-local qos: keep queue",
+        ),
         (
             "topic a out 1\ntopic b out 1\ntopic a out 1",
             r#"topics: ["a", "b"]"#,

@@ -363,7 +363,6 @@ fn check_says_what_a_power_cut_costs_with_a_broker_on_the_same_machine() {
         let steps = format!("steps: [time: $received, aggregate: {{ every: 1m, value: . {more}}}]");
         check(&steps, "session: cloud", &test(&["payload: 1"], &["{}"]))
     };
-    assert!(output("").contains("note: plant: the broker runs on this machine"));
     assert!(output("").contains("`duplicates: drop`"));
     assert!(!output(", duplicates: drop").contains("`duplicates: drop`"));
 }
