@@ -181,7 +181,8 @@ impl MqttReader {
             Arc::clone(&clock),
             Arc::clone(&counters),
             Some(permit.unwrap_or_else(|| writer_permit.clone())),
-        );
+        )
+        .with_store(state.own.clone());
         let records = SessionRecords {
             all: Arc::clone(&state.retained),
             session: RetainedKey::session_digest(

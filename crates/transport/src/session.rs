@@ -19,7 +19,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
 use std::time::Duration;
 
-use bridge_core::{Clock, ConnectionLimits, Permit, ReasonCode, SessionExchanges, TopicFilter};
+use bridge_core::{
+    Clock, ConnectionLimits, Permit, ReasonCode, SessionExchanges, StateStore, TopicFilter,
+};
 use bridge_mqtt::ConnAck;
 use bridge_net::credentials::Credentials;
 use futures_util::StreamExt as _;
@@ -197,6 +199,12 @@ impl MqttSession {
             last_broker: None,
             closes: CloseHistory::default(),
         }
+    }
+
+    /// See [`BrokerConnector::set_store`].
+    pub(crate) fn with_store(mut self, state: Arc<dyn StateStore>) -> Self {
+        self.connector.set_store(state);
+        self
     }
 
     /// Connects and reconnects until `side` has finished.

@@ -5,7 +5,7 @@ use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::Clock;
+use bridge_core::{Clock, StateStore};
 use bridge_mqtt::Authentication;
 use bridge_net::credentials::{CredentialSource, CredentialStore, Credentials, Login};
 use bridge_net::dial::{DialTimings, Resolver};
@@ -20,6 +20,7 @@ use crate::config::{SAS_RENEWAL, sas_token};
 use crate::connection::DisconnectReason;
 use crate::dial::gate::ConnectionPermit;
 use crate::dial::{self, BrokerStream, DialOptions};
+use crate::receive::subscribe::known_filters::recorded_brokers;
 use crate::role::ConnectionRole;
 use crate::stats::{ConnectedGuard, Counters};
 use crate::{Endpoint, SecretForm, SessionConfig, Trust};
@@ -51,6 +52,8 @@ struct ConnectContext {
     /// The pass of the latest connection.
     pass: ConnectionPermit,
     steps: DialTimings,
+    /// The store of a source.
+    state: Option<Arc<dyn StateStore>>,
 }
 
 /// The state for one broker that is kept between attempts.
@@ -114,8 +117,14 @@ impl BrokerConnector {
                 counters,
                 pass: ConnectionPermit::default(),
                 steps: DialTimings::default(),
+                state: None,
             },
         }
+    }
+
+    /// Lets a source find the brokers at which an earlier process has subscribed.
+    pub(crate) fn set_store(&mut self, state: Arc<dyn StateStore>) {
+        self.context.state = Some(state);
     }
 
     /// The broker of the current connection, or of the next attempt.
@@ -386,13 +395,30 @@ impl ConnectContext {
         pending().await
     }
 
+    /// A broker behind the first one at which this client id has subscribed, also in an earlier process.
+    async fn other_broker_with_session(&self) -> Option<usize> {
+        let recorded = recorded_brokers(&self.config, self.state.as_deref()?).await;
+        let mut others = self.config.brokers.iter().enumerate().skip(1);
+        let found = others.find(|(_, broker)| recorded.contains(&broker.to_string()));
+        found.map(|(at, _)| at)
+    }
+
     /// Completes when the planned change of `failover` is due, and its broker can be reached. Returns that broker.
     async fn change_due(&self, failover: &mut Failover, states: &[BrokerState]) -> usize {
-        while let Some(change) = failover.planned_change()
+        if failover.lacks_other()
+            && let Some(at) = self.other_broker_with_session().await
+        {
+            failover.has_session_at(at);
+        }
+        while let Some(change) = failover.planned_change(self.role.publishes())
             && let Some(state) = states.get(change.to)
         {
             sleep(change.due.saturating_sub(self.clock.monotonic())).await;
             let has_messages = failover.note_received(self.counters.received_live.get());
+            // A message can make the stay longer, and a writer can have joined the connection.
+            if failover.planned_change(self.role.publishes()) != Some(change) {
+                continue;
+            }
             let stays = has_messages && failover.needs_silence(self.role.publishes());
             if !stays {
                 match self.reach(change.to, state).await {

@@ -7,9 +7,10 @@
 //! - If the first one is silent, it goes back to the broker that it has left. The publishers may have
 //!   changed their broker too, and stayed there.
 //! - A connection that also publishes leaves only a silent broker. The devices that send to it are most likely
-//!   those that wait for its messages.
+//!   those that wait for its messages. It goes back only to a broker that had messages at the last stay.
 //!
-//! Each stay that brings no message makes the time until the next stay at that broker four times as long.
+//! Each stay that brings no message is short, and makes the time until the next stay at that broker four times
+//! as long.
 
 use std::time::Duration;
 
@@ -136,17 +137,37 @@ impl Failover {
         all
     }
 
+    /// Whether the source would look at another broker, if it knew of one that keeps its session.
+    pub(crate) const fn lacks_other(&self) -> bool {
+        let is_kept = matches!(self.fail_back, FailBack::Following { is_kept: true });
+        is_kept && self.count > 1 && self.left.is_none()
+    }
+
+    /// An earlier process has left a session at the broker `at`.
+    pub(crate) const fn has_session_at(&mut self, at: usize) {
+        self.left = Some(at);
+        self.empty_at_other = 1;
+    }
+
     /// The next change away from a broker that works, if there is one.
-    pub(crate) fn planned_change(&self) -> Option<BrokerChange> {
+    pub(crate) fn planned_change(&self, publishes: bool) -> Option<BrokerChange> {
         let stay = |empty_stays| SHORTEST_STAY * 4_u32.pow(empty_stays);
         let (to, wait) = match self.fail_back {
             FailBack::After(wait) if self.at > 0 => (0, wait),
+            FailBack::Following { .. } if self.at > 0 && self.empty_at_other > 0 => {
+                (0, SHORTEST_STAY)
+            }
             FailBack::Following { .. } if self.at > 0 => {
                 (0, stay(self.empty_at_first.min(MAX_BACKOFF_STEPS)))
             }
             FailBack::Following { is_kept } => {
-                // An ephemeral session misses the messages of the first broker during each stay.
-                let most = if is_kept { MAX_EMPTY_STAYS } else { 1 };
+                // During each stay, an ephemeral session misses the messages of the first broker, and a
+                // connection that publishes sends its messages to a broker where nobody may read them.
+                let most = if is_kept && !publishes {
+                    MAX_EMPTY_STAYS
+                } else {
+                    1
+                };
                 if self.empty_at_other >= most {
                     return None;
                 }
@@ -215,7 +236,7 @@ mod tests {
     fn one_broker_alone_is_a_whole_round() {
         let mut failover = Failover::new(1, FailBack::Following { is_kept: true });
         failover.connected(MINUTE);
-        assert_eq!(failover.planned_change(), None);
+        assert_eq!(failover.planned_change(false), None);
         assert!(failover.next());
         assert_eq!(failover.at(), 0);
     }
@@ -223,7 +244,7 @@ mod tests {
     #[test]
     fn the_first_is_looked_for_again_when_asked_to() {
         let mut failover = Failover::new(2, FailBack::After(MINUTE));
-        let due = |failover: &Failover| Some(failover.planned_change()?.due);
+        let due = |failover: &Failover| Some(failover.planned_change(false)?.due);
         failover.connected(MINUTE);
         assert_eq!(due(&failover), None, "it is the first");
         failover.next();
@@ -238,17 +259,17 @@ mod tests {
     }
 
     /// The seconds of the first stays after a failover, if only the broker `busy` has messages.
-    fn stays(fail_back: FailBack, busy: Option<usize>) -> Vec<u64> {
+    fn stays(fail_back: FailBack, publishes: bool, busy: Option<usize>) -> Vec<u64> {
         let (mut failover, mut stays) = (Failover::new(2, fail_back), Vec::new());
         failover.next();
         for received in 1..=12 {
             failover.connected(Duration::ZERO);
-            let Some(change) = failover.planned_change() else {
-                break;
-            };
             if busy == Some(failover.at()) {
                 failover.note_received(received);
             }
+            let Some(change) = failover.planned_change(publishes) else {
+                break;
+            };
             stays.push(change.due.as_secs());
             failover.change(change.to);
         }
@@ -257,21 +278,22 @@ mod tests {
 
     #[test]
     fn a_destination_stays_with_a_broker_that_works() {
-        assert_eq!(stays(FailBack::Never, None), [0_u64; 0]);
+        assert_eq!(stays(FailBack::Never, true, None), [0_u64; 0]);
     }
 
     #[test]
     fn i43_a_source_spends_its_time_at_the_broker_that_has_the_messages() {
-        for is_kept in [true, false] {
-            let found = stays(FailBack::Following { is_kept }, Some(1));
+        for (is_kept, publishes) in [(true, false), (true, true), (false, false)] {
+            let found = stays(FailBack::Following { is_kept }, publishes, Some(1));
             assert_eq!(found, [5, 5, 20, 5, 80, 5, 320, 5, 320, 5, 320, 5]);
         }
     }
 
     #[test]
     fn a_source_without_messages_ends_at_the_first_broker() {
-        let stays = |is_kept| stays(FailBack::Following { is_kept }, None);
-        assert_eq!(stays(true), [5, 20, 20, 80, 80, 320, 320, 1_280, 320]);
-        assert_eq!(stays(false), [5]);
+        let stays = |is_kept, publishes| stays(FailBack::Following { is_kept }, publishes, None);
+        assert_eq!(stays(true, false), [5, 20, 5, 80, 5, 320, 5, 1_280, 5]);
+        assert_eq!(stays(true, true), [5]);
+        assert_eq!(stays(false, false), [5]);
     }
 }

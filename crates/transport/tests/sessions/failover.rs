@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use bridge_core::Sink;
+use bridge_core::{Sink, Source as _};
 use bridge_testkit::{Behaviour, Proxy, RawConnAck, RawPacket, RawPublish, wait_until};
-use bridge_transport::Brokers;
+use bridge_transport::{Brokers, SessionState};
 
 use crate::common::{
-    DEADLINE, both, next, reader, session, subscribed, take, tcp, up, within, writer,
+    DEADLINE, both, next, reader, reading, session, subscribed, take, tcp, up, within, writer,
 };
 use crate::connectivity::{deliver, message};
 use crate::world::{accepting, behaving};
@@ -160,4 +160,30 @@ async fn i43_a_connection_that_also_publishes_leaves_only_a_silent_broker() {
         (first.connects().len(), second.connects().len()) == (1, 2)
     })
     .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn i43_after_a_restart_a_source_looks_at_the_other_broker_that_has_its_session() {
+    let (first, second) = (accepting(), accepting());
+    let mut line = Proxy::start(first.port()).await;
+    let brokers = Brokers {
+        first: tcp(line.port()),
+        rest: vec![tcp(second.port())],
+        fail_back: None,
+    };
+    let state = SessionState::default();
+    let mut connects = Vec::new();
+    for is_first_away in [false, true, false] {
+        if is_first_away {
+            line.refuse().await;
+        }
+        let reader = reading((session(brokers.clone(), "r"), state.clone()), &["t"]);
+        tokio::time::sleep(Duration::from_secs(60)).await;
+        reader.close().await;
+        connects.push(second.connects().len());
+        if is_first_away {
+            line.accept().await;
+        }
+    }
+    assert_eq!(connects, [0, 1, 2]);
 }

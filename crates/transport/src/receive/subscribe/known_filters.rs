@@ -78,11 +78,29 @@ struct FilterCache {
     logged_unsaved: bool,
 }
 
+/// The brokers that have filters in the record. [`KnownFilters`] reads it too, and reports if that fails.
+pub(crate) async fn recorded_brokers(
+    config: &SessionConfig,
+    store: &dyn StateStore,
+) -> Vec<String> {
+    match document_of(config).read(store).await {
+        Ok(Stored::Found(mut by_broker)) => {
+            by_broker.retain(|_, filters| !filters.is_empty());
+            by_broker.into_keys().collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+fn document_of(config: &SessionConfig) -> Document<FiltersByBroker> {
+    let digest = blake3::hash(config.client_id.as_bytes());
+    DOCUMENT.with_suffix(format_args!("{:.16}", digest.to_hex().as_str()))
+}
+
 impl KnownFilters {
     pub(in crate::receive) fn new(config: Arc<SessionConfig>, state: SessionState) -> Self {
-        let digest = blake3::hash(config.client_id.as_bytes());
         Self {
-            document: DOCUMENT.with_suffix(format_args!("{:.16}", digest.to_hex().as_str())),
+            document: document_of(&config),
             config,
             state,
             cache: Mutex::default(),
