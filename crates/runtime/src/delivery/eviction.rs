@@ -62,7 +62,17 @@ pub(crate) async fn evict(
             let Some(group) = commonest.filter(|group| group.count > own_count + 1) else {
                 break 'letters;
             };
-            room = room.saturating_add(group.choose_newest(store, binding).await?);
+            let Some(newest) = group.newest(store, binding).await? else {
+                continue;
+            };
+            // A flood of large messages fills the bytes long before it is the commonest reason.
+            let takes_less =
+                group.count.saturating_mul(newest.bytes) <= own_count.saturating_mul(needed.bytes);
+            if takes_less && room.bytes < needed.bytes {
+                break 'letters;
+            }
+            group.choose_newest();
+            room = room.saturating_add(newest);
         }
         room = room.saturating_sub(needed);
         own_count += 1;
@@ -93,25 +103,31 @@ fn split_by_reason(counts: Vec<(Reason, u64)>, own: Reason) -> (u64, Vec<ReasonG
 }
 
 impl ReasonGroup {
-    /// Chooses the newest dead letter that is no victim yet, and returns the room that it takes.
-    async fn choose_newest(
+    /// The room of the newest dead letter that is no victim yet.
+    async fn newest(
         &mut self,
         store: &dyn Store,
         binding: &BindingKey,
-    ) -> Result<Quantity, StoreError> {
+    ) -> Result<Option<Quantity>, StoreError> {
         if self.sizes.is_empty() {
             let page = read_page(store, binding, self.reason, self.read_back_to).await?;
             self.read_back_to = page.last().map(|entry| entry.seq);
             self.sizes = page.iter().map(StoredEntry::size).collect();
         }
-        let Some(size) = self.sizes.pop_front() else {
+        if self.sizes.is_empty() {
             // An operator has redriven or deleted the others.
             self.count = 0;
-            return Ok(Quantity::default());
-        };
+        }
+        Ok(self
+            .sizes
+            .front()
+            .map(|size| Quantity::one(*size).on_disk()))
+    }
+
+    fn choose_newest(&mut self) {
+        self.sizes.pop_front();
         self.count -= 1;
         self.victims += 1;
-        Ok(Quantity::one(size).on_disk())
     }
 }
 

@@ -22,6 +22,14 @@ fn refusing(mode: DeliveryMode, limit: impl Fn(&mut BindingSpec) + 'static) -> F
     fixture
 }
 
+fn arrive_with_size(fixture: &Fixture, topic: &str, size: usize) -> u64 {
+    fixture.source.arrive_with(topic, |message| {
+        let mut payload = message.payload.to_vec();
+        payload.resize(size, b' ');
+        message.payload = payload.into();
+    })
+}
+
 /// Waits until so many messages are dead letters or dropped.
 async fn ended(fixture: &Fixture, count: u64) {
     let dropped = || fixture.metric("dropped_total", 0, Some(("policy", "dead_letters_full")));
@@ -64,13 +72,7 @@ async fn i13_a_flood_does_not_push_out_a_rare_refusal() {
 async fn i13_only_as_many_dead_letters_are_deleted_as_the_new_one_needs() {
     let mode = DeliveryMode::StoreAndForward;
     let fixture = refusing(mode, |spec| spec.dead_letters.max_bytes = 20_000);
-    let arrive = |topic, size| {
-        fixture.source.arrive_with(topic, |message| {
-            let mut payload = message.payload.to_vec();
-            payload.resize(size, b' ');
-            message.payload = payload.into();
-        })
-    };
+    let arrive = |topic, size| arrive_with_size(&fixture, topic, size);
     for _ in 0..10 {
         arrive("153", 1_800);
     }
@@ -81,6 +83,20 @@ async fn i13_only_as_many_dead_letters_are_deleted_as_the_new_one_needs() {
     ended(&fixture, 12).await;
     assert_eq!(kept(&fixture, 153).await, (0..8).collect::<Vec<_>>());
     assert_eq!(kept(&fixture, 144).await, [fitting]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn i13_a_flood_of_large_messages_does_not_push_out_more_small_ones() {
+    let mode = DeliveryMode::StoreAndForward;
+    let fixture = refusing(mode, |spec| spec.dead_letters.max_bytes = 500_000);
+    fixture.source.arrive_many(200, "144");
+    ended(&fixture, 200).await;
+    for _ in 0..50 {
+        arrive_with_size(&fixture, "153", 20_000);
+    }
+    ended(&fixture, 250).await;
+    assert_eq!(kept(&fixture, 144).await, (0..200).collect::<Vec<_>>());
+    assert!((20..25).contains(&kept(&fixture, 153).await.len()));
 }
 
 /// A reason has all its dead letters, or at least its fair part of the limit.
