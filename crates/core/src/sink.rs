@@ -336,7 +336,20 @@ pub struct Envelope {
 }
 
 /// The headers that the bridge itself works with: its own, and those for duplicates and for traces.
-const ALWAYS_FORWARDED: [&str; 4] = ["bridge-*", "idempotency-key", "traceparent", "tracestate"];
+const ALWAYS_FORWARDED: [&str; 12] = [
+    "bridge-dead-letter",
+    "bridge-destination",
+    "bridge-echo",
+    "bridge-hops",
+    "bridge-message-id",
+    "bridge-reason",
+    "bridge-reason-string",
+    "bridge-topic",
+    "bridge-via",
+    "idempotency-key",
+    "traceparent",
+    "tracestate",
+];
 
 impl Envelope {
     /// Removes the user properties that the binding does not [forward](Self::forward_headers).

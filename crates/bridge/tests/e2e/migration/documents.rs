@@ -174,14 +174,18 @@ async fn i14_newer_documents_in_a_database_stay_as_they_are_and_the_bridge_deliv
 
 #[tokio::test]
 async fn i14_a_running_bridge_writes_its_pauses_again_if_their_document_is_damaged() {
-    let mut env = Stopped::new(None).await;
-    env.bridge.start_again().await;
-    // One changed letter leaves valid JSON.
-    let file = &env.files()["queues.json"];
-    let text = fs::read_to_string(file).unwrap();
-    fs::write(file, text.replace("paused", "pauzed")).unwrap();
-    env.bridge.run("bindings resume all/out").await;
-    env.bridge.until_logged("queues.json is damaged", 1).await;
-    env.bridge.restart().await;
-    env.bridge.until_status("paused").await;
+    // Each of these is valid JSON.
+    for damage in [
+        |text: &str| text.replace("paused", "pauzed"),
+        |_: &str| "{}".to_owned(),
+    ] {
+        let mut env = Stopped::new(None).await;
+        env.bridge.start_again().await;
+        let file = &env.files()["queues.json"];
+        fs::write(file, damage(&fs::read_to_string(file).unwrap())).unwrap();
+        env.bridge.run("bindings resume all/out").await;
+        env.bridge.until_logged("queues.json is damaged", 1).await;
+        env.bridge.restart().await;
+        env.bridge.until_status("paused").await;
+    }
 }

@@ -299,7 +299,7 @@ async fn i43_only_the_listed_properties_of_a_publisher_become_headers() {
         let app = HttpApp::start().await;
         let session = format!("url: 'http://127.0.0.1:{}'", app.port());
         let site = ConformanceSetup::sending(executable(), &session, binding).await;
-        let names = ["X-User", "x-unit-of-v", "traceparent"];
+        let names = ["X-User", "bridge-user", "x-unit-of-v", "traceparent"];
         let add = |message: RawPublish, name| message.with(RawProperty::user(name, "sent"));
         site.publish([names.into_iter().fold(RawPublish::new("t", "1"), add)])
             .await;
@@ -307,7 +307,7 @@ async fn i43_only_the_listed_properties_of_a_publisher_become_headers() {
         let (head, _) = &app.accepted()[0];
         assert_eq!(
             names.map(|name| head.header(name)),
-            [None, expected, Some("sent")]
+            [None, None, expected, Some("sent")]
         );
     }
 }

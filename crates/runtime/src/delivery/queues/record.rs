@@ -21,7 +21,7 @@ const DISK_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The paused and the reassigned queues, by their keys in the store.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct QueueRecord {
     paused: BTreeSet<String>,
     reassigned: BTreeMap<String, String>,
