@@ -1,4 +1,5 @@
-//! The state of unfinished QoS 2 exchanges, which a store keeps with its messages (I39, decision 89).
+//! The state of unfinished QoS 2 exchanges, which a store keeps with its messages (I39). For the
+//! design see `docs/src/design-mqtt.md#the-exchanges-of-qos-2`.
 //!
 //! Each change is durable before the packet that follows from it:
 //!

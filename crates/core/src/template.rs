@@ -1,4 +1,5 @@
-//! The one template language for topics, paths, keys, headers and columns (decision 45).
+//! The one template language for topics, paths, keys, headers and columns. For the design see
+//! `docs/src/design-changes.md#templates`.
 
 mod filter;
 mod parse;

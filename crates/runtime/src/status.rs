@@ -69,7 +69,8 @@ pub struct ServiceFacts {
     pub leave: Option<LeaveFacts>,
 }
 
-/// What the service knows of a replica that leaves its group (decision 74).
+/// What the service knows of a replica that leaves its group. For the design see
+/// `docs/src/design-replicas.md#leaving-a-group`.
 #[derive(Debug, Clone, Copy)]
 pub struct LeaveFacts {
     /// Whether the routes are retired by now.

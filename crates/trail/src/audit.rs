@@ -1,4 +1,5 @@
-//! The settings for auditors (ADR 30).
+//! The settings for auditors. For the design see
+//! `docs/src/design-storage.md#evidence-for-an-auditor`.
 
 use std::path::PathBuf;
 

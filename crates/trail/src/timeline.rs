@@ -1,7 +1,8 @@
 //! What has happened to the bridge itself: its incidents, and its counts of each minute.
 //!
-//! Both are events of the chain, so they last as long as the trail (decision 92). The times without a running
-//! bridge have no event: they are the gaps between the runs.
+//! Both are events of the chain, so they last as long as the trail. The times without a running
+//! bridge have no event: they are the gaps between the runs. For the design see
+//! `docs/src/design-operators.md#incidents-and-counts`.
 
 use std::time::Duration;
 

@@ -10,8 +10,8 @@
 //! link. Nothing here counts attempts or gives up a message (I19).
 //!
 //! The service knows every transport only as a [`TransportProvider`], and every session only as a
-//! [`Session`]. The kit implements both for a [`Transport`]; MQTT implements them itself, because its
-//! sessions need more rules (decision 22).
+//! [`Session`]. The kit implements both for a [`Transport`]; MQTT implements them itself, because
+//! its sessions need more rules. For the design see `docs/src/design-transports.md#the-kit`.
 //!
 //! The chapter "Write a transport" of the book has a complete example.
 

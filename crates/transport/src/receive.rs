@@ -6,7 +6,8 @@
 //! processed or is already settled, the reader recognises it and does not hand it out again.
 //!
 //! The connection of a reader can also publish: see [`MqttReader::writer`]. It stays open until the
-//! reader and its writers are closed (decision 32).
+//! reader and its writers are closed. For the design see
+//! `docs/src/design-mqtt.md#one-connection-for-both-directions`.
 
 mod ack;
 mod deletion;

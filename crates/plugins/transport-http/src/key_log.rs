@@ -1,4 +1,5 @@
-//! Keeps the idempotency keys of settled messages across restarts (decision 46).
+//! Keeps the idempotency keys of settled messages across restarts. For the design see
+//! `docs/src/design-transports.md#http`.
 //!
 //! The keys are in a ring of small documents, because a [`StateStore`] can only replace a whole
 //! document. The first line of a document is its number, which grows for ever. Each further line is

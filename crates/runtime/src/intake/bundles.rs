@@ -1,4 +1,5 @@
-//! Turns a bundle into deliveries of its messages, for the routes with `from.unpack` (decision 49).
+//! Turns a bundle into deliveries of its messages, for the routes with `from.unpack`. For the
+//! design see `docs/src/design-delivery.md#bundles`.
 
 use std::iter::Zip;
 use std::sync::Arc;

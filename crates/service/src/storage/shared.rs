@@ -2,9 +2,10 @@
 //!
 //! The messages of exclusive sessions are in queues that belong to the holder of their lease: a
 //! standby continues where the active replica has stopped. All other messages are in queues of this
-//! process, which has a lease of its own. If the process does not return, another replica takes them
-//! over. If it returns after all, or the database goes back in time, the queues are opened again
-//! under the running routes (decision 39).
+//! process, which has a lease of its own. If the process does not return, another replica takes
+//! them over. If it returns after all, or the database goes back in time, the queues are opened
+//! again under the running routes. For the design see
+//! `docs/src/design-replicas.md#the-queue-in-postgresql`.
 
 mod adoption;
 mod fencing;

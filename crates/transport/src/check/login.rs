@@ -1,9 +1,10 @@
 //! Finds a client id and a version of MQTT with which the test can log in.
 //!
 //! A broker may allow one connection for each login, or replace the client id by the user name. So
-//! no login is safe while a bridge may be connected with it: then the test only opens the connection.
-//! Otherwise it logs in with a client id of its own, or with that of the session if the broker
-//! accepts no other (decision 32).
+//! no login is safe while a bridge may be connected with it: then the test only opens the
+//! connection. Otherwise it logs in with a client id of its own, or with that of the session if the
+//! broker accepts no other. For the design see
+//! `docs/src/design-mqtt.md#one-connection-for-both-directions`.
 
 use bridge_mqtt::{ConnAck, Protocol};
 use bridge_transport_kit::ProbeReport;

@@ -1,4 +1,5 @@
-//! The limits that a broker enforces but does not announce (decision 34).
+//! The limits that a broker enforces but does not announce. For the design see
+//! `docs/src/design-mqtt.md#declared-limits`.
 
 use std::num::{NonZeroU32, NonZeroU64};
 use std::time::Duration;

@@ -1,7 +1,8 @@
 //! Decides whether a broker may lack the retained messages that the session has published.
 //!
 //! A broker that restarts without persistence loses its sessions together with its retained
-//! messages. So a session that it does not resume is the sign (decision 35).
+//! messages. So a session that it does not resume is the sign. For the design see
+//! `docs/src/design-mqtt.md#retained-messages`.
 
 use std::time::Duration;
 

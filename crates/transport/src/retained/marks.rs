@@ -1,4 +1,5 @@
-//! `ordered_by`: this broker decides the order of the retained messages of a two-way route (decision 55).
+//! `ordered_by`: this broker decides the order of the retained messages of a two-way route. For the
+//! design see `docs/src/design-mqtt.md#two-way-routes`.
 //!
 //! The broker also sends the session's own messages back to it. The session recognises these echoes by a
 //! user property, the mark.

@@ -1,4 +1,5 @@
-//! The fields that declare a change: `id`, `retired` and `from.moved_from` (decision 52).
+//! The fields that declare a change: `id`, `retired` and `from.moved_from`. For the design see
+//! `docs/src/design-changes.md#changes-are-declared`.
 
 use std::collections::{BTreeMap, BTreeSet};
 

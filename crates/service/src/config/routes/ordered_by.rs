@@ -1,4 +1,5 @@
-//! Refuses `ordered_by` where it cannot make the brokers equal (decision 55).
+//! Refuses `ordered_by` where it cannot make the brokers equal. For the design see
+//! `docs/src/design-mqtt.md#two-way-routes`.
 
 use std::collections::BTreeMap;
 
