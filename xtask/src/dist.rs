@@ -255,7 +255,6 @@ fn files(build: &Build, documents: &[(String, Vec<u8>)], licences: &str) -> Resu
     }
     files.file("LICENSE", licences)?;
     // The README links to these.
-    files.copy(&root().join("docs/adr"), "docs/adr")?;
     files.copy(&root().join("docs/src"), "docs/src")?;
     files.copy(&root().join("config"), "config")?;
     for (path, bytes) in documents {
