@@ -341,18 +341,18 @@ impl Recorder {
         let mut guard = self.lock();
         let waiting = &mut *guard;
         let is_too_large = waiting.max_bytes.is_some_and(|max| size > max / 2);
-        if waiting.message_bytes as u64 >= waiting.budget.archive()
-            || is_too_large
-            || waiting.has_ended
-        {
+        if waiting.has_ended {
             waiting.lost += 1;
             return;
         }
         let was_empty = waiting.messages.is_empty();
+        // A loss needs a block too, which reports it.
         if waiting.messages.back().is_none_or(MessageColumns::is_full) {
             waiting.messages.push_back(MessageColumns::default());
         }
-        if let Some(columns) = waiting.messages.back_mut() {
+        if is_too_large || waiting.message_bytes as u64 >= waiting.budget.archive() {
+            waiting.lost += 1;
+        } else if let Some(columns) = waiting.messages.back_mut() {
             let before = columns.bytes();
             push(columns);
             waiting.message_bytes += columns.bytes() - before;

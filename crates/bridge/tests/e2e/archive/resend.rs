@@ -388,8 +388,11 @@ async fn a_rename_and_a_stop_neither_end_a_resend_nor_repeat_a_message() {
 #[tokio::test]
 async fn a_huge_message_does_not_empty_the_archive_and_a_resend_counts_it() {
     let env = Fixture::start(|config| config.top("archive: { max_bytes: 1 MiB }")).await;
-    env.publish([order(1, 90), RawPublish::new("t", vec![0; 600_000])])
-        .await;
+    env.publish([order(1, 90)]).await;
+    env.drained(1).await;
+    // This writes the block of the order, so no other message carries the report of the loss.
+    env.run("resend --binding out --all --dry-run").await;
+    env.publish([RawPublish::new("t", vec![0; 600_000])]).await;
     env.drained(2).await;
     let said = env.ask("resend --binding out --all --yes").await;
     assert_says(&said.all(), &["exit 1", "1 delivered", "not_archived 1"]);

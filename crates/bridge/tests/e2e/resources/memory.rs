@@ -757,7 +757,10 @@ async fn i34_many_calls_of_the_api_at_once_stay_within_the_budget() {
                 _ => ("POST", "/dead-letters/redrive", &**upload, 422),
             };
             let client = crate::fixture::AdminClient(admin);
-            let answer = client.try_ask_within(timeout(), method, path, body).await;
+            // The last call waits for all others, each of which takes seconds in a debug build.
+            let answer = client
+                .try_ask_within(4 * timeout(), method, path, body)
+                .await;
             assert_eq!(answer.unwrap().status, status);
         });
     }
