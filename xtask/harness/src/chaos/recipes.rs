@@ -31,7 +31,10 @@ pub(super) fn run(args: &ChaosArgs, names: &[String]) -> Result<()> {
     let mut chosen = recipes_and_readme();
     for name in names {
         let is_known = chosen.iter().any(|(known, _)| known == name);
-        ensure!(is_known, "no file in config/ has the name {name}");
+        ensure!(
+            is_known,
+            "{name} is no recipe that runs by itself; see the folder config"
+        );
     }
     chosen.retain(|(name, _)| names.is_empty() || names.contains(name));
     let mut needed = Vec::new();

@@ -30,9 +30,10 @@ pub fn recipes() -> Vec<(String, String)> {
     all
 }
 
-/// [`recipes`], and the file in the README.
+/// [`recipes`], and the file in the README. `metered-plant` has no final receiver, and runs with `metered-cloud`.
 pub fn recipes_and_readme() -> Vec<(String, String)> {
     let mut all = recipes();
+    all.retain(|(name, _)| name != "metered-plant");
     all.push((README.to_owned(), block("README.md", "yaml")));
     all
 }

@@ -85,10 +85,14 @@ async fn subscribe_mqtt(port: u16, tasks: &mut JoinSet<()>) -> Numbers {
     let numbers = Numbers::default();
     let shared = numbers.clone();
     tasks.spawn(async move {
-        loop {
-            for message in client.recv_batch().await.unwrap() {
-                // An event tells of a reading, and is not the reading.
-                if !message.topic.starts_with("bridges/") {
+        // If the connection ends before the run, the judge misses readings.
+        while let Ok(batch) = client.recv_batch().await {
+            for message in batch {
+                // An event or a bundle is not the reading yet.
+                if !["bridges/", "bundles/"]
+                    .iter()
+                    .any(|it| message.topic.starts_with(it))
+                {
                     let payload = String::from_utf8_lossy(&message.payload);
                     let found = numbers_in(&format!("{} {payload}", message.topic));
                     shared.lock().unwrap().extend(found);
@@ -107,7 +111,7 @@ async fn subscribe_redis(port: u16, tasks: &mut JoinSet<()>) -> Numbers {
     let numbers = Numbers::default();
     let shared = numbers.clone();
     tasks.spawn(async move {
-        while let Some(line) = lines.next_line().await.unwrap() {
+        while let Ok(Some(line)) = lines.next_line().await {
             shared.lock().unwrap().extend(numbers_in(&line));
         }
     });
