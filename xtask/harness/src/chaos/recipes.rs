@@ -97,7 +97,7 @@ async fn run_all(
                 println!("FAILED  {plan}: {judgement}\n  the log is in target/chaos/{plan}");
             }
             Err(_) => {
-                println!("FAILED  {plan}: the run could not be finished; the reason is above")
+                println!("FAILED  {plan}: the run could not be finished; the reason is above");
             }
         }
         println!(

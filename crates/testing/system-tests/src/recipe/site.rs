@@ -47,6 +47,7 @@ pub struct SiteServer {
 
 /// What runs at an address of a recipe.
 #[expect(missing_docs, reason = "each variant is the name of a server")]
+#[expect(clippy::large_enum_variant, reason = "a site has only a few servers")]
 pub enum Server {
     Mosquitto(Mosquitto),
     Nats(JetStream),
