@@ -54,6 +54,7 @@ mod config;
 mod connection;
 mod dial;
 mod drop_counter;
+mod filter_record;
 mod link;
 mod publish;
 mod receive;

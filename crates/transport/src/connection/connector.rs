@@ -20,7 +20,7 @@ use crate::config::{SAS_RENEWAL, sas_token};
 use crate::connection::DisconnectReason;
 use crate::dial::gate::ConnectionPermit;
 use crate::dial::{self, BrokerStream, DialOptions};
-use crate::receive::subscribe::known_filters::recorded_brokers;
+use crate::filter_record::recorded_brokers;
 use crate::role::ConnectionRole;
 use crate::stats::{ConnectedGuard, Counters};
 use crate::{Endpoint, SecretForm, SessionConfig, Trust};

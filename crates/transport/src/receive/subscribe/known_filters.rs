@@ -23,10 +23,9 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tracing::warn;
 
+use crate::filter_record::{FiltersByBroker, document_of};
 use crate::{DesiredSubscriptions, SessionConfig, SessionKind};
 
-/// Its name ends with a digest of the client id.
-static DOCUMENT: Document<FiltersByBroker> = Document::json("filters-", 1);
 /// How long a subscription waits for the store.
 const STORE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long it waits for the store of the other session mode, which rarely has a record.
@@ -42,7 +41,6 @@ pub(super) const REPLAYING: &str = "\nreplaying";
 
 /// Filters with their audiences.
 pub(in crate::receive) type FilterAudiences = BTreeMap<String, String>;
-type FiltersByBroker = BTreeMap<String, FilterAudiences>;
 
 /// What a write does with the filters that the record already has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -76,25 +74,6 @@ struct FilterCache {
     next_retry: Option<Instant>,
     logged_unread: bool,
     logged_unsaved: bool,
-}
-
-/// The brokers that have filters in the record. [`KnownFilters`] reads it too, and reports if that fails.
-pub(crate) async fn recorded_brokers(
-    config: &SessionConfig,
-    store: &dyn StateStore,
-) -> Vec<String> {
-    match document_of(config).read(store).await {
-        Ok(Stored::Found(mut by_broker)) => {
-            by_broker.retain(|_, filters| !filters.is_empty());
-            by_broker.into_keys().collect()
-        }
-        _ => Vec::new(),
-    }
-}
-
-fn document_of(config: &SessionConfig) -> Document<FiltersByBroker> {
-    let digest = blake3::hash(config.client_id.as_bytes());
-    DOCUMENT.with_suffix(format_args!("{:.16}", digest.to_hex().as_str()))
 }
 
 impl KnownFilters {
