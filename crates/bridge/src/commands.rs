@@ -50,23 +50,6 @@ use crate::registry::registry;
 /// The name of the executable.
 const NAME: &str = "mqtt-bridge";
 
-/// The commands of earlier releases, each with its successor.
-const REMOVED: [([&str; 2], &str); 3] = [
-    (
-        ["dead-letters", "delete"],
-        "use `mqtt-bridge delete --state dead_letter`, which also erases their originals unless you add --keep-archive",
-    ),
-    (
-        ["queue", "purge"],
-        "use `mqtt-bridge delete --binding ROUTE/BINDING --keep-archive`",
-    ),
-    (
-        ["queue", "move"],
-        "let the bridge deliver what waits in the old store, and take the dead letters along with \
-         `mqtt-bridge dead-letters export` and `import`; docs/src/upgrade.md has the steps",
-    ),
-];
-
 /// A durable MQTT bridge that can answer, for every message, where it is and why.
 #[derive(Debug, Parser)]
 #[command(name = NAME, version, about, arg_required_else_help = true, after_help = help::EXAMPLES)]
@@ -171,11 +154,6 @@ enum Command {
 
 /// Runs the command of the command line.
 pub(crate) fn main() -> ExitCode {
-    let given: Vec<_> = std::env::args_os().skip(1).take(2).collect();
-    if let Some((old, new)) = REMOVED.iter().find(|(old, _)| given == old) {
-        let message = format!("`{}` no longer exists: {new}\n", old.join(" "));
-        clap::Error::raw(clap::error::ErrorKind::InvalidSubcommand, message).exit();
-    }
     let matches = help::with_groups(Cli::command()).get_matches();
     let Cli { command } = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     let fallback = command.error_status();

@@ -36,12 +36,6 @@ pub enum InvalidEntryId {
     /// The text does not have four parts.
     #[error("an entry is named `route~binding~number~tag`, as in telemetry~cloud~4711~9c1f03ab")]
     Parts,
-    /// The text ends with the number, as the ids of version 0.2.0 did.
-    #[error(
-        "this id has no tag, so it could name a message of another store; take the whole id from \
-         `mqtt-bridge dead-letters list` or `mqtt-bridge find`"
-    )]
-    NoTag,
     /// The route or the binding is not a valid name.
     #[error("the id of an entry names its route and its binding")]
     Name(#[from] InvalidName),
@@ -96,16 +90,13 @@ impl FromStr for EntryId {
 
     /// Only one text is valid for each id, so that ids can be compared as text.
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let (route, binding, number, tag) = match text.split('~').collect::<Vec<_>>()[..] {
-            [route, binding, number, tag] => (route, binding, number, Some(tag)),
-            [route, binding, number] => (route, binding, number, None),
-            _ => return Err(InvalidEntryId::Parts),
+        let [route, binding, number, digits] = text.split('~').collect::<Vec<_>>()[..] else {
+            return Err(InvalidEntryId::Parts);
         };
         let binding = BindingKey::new(Name::parse(route)?, Name::parse_binding(binding)?);
         let seq = number.parse().ok().map(Seq::new);
         let seq = seq.filter(|seq| seq.get() > 0 && seq.to_string() == number);
         let seq = seq.ok_or(InvalidEntryId::Number)?;
-        let digits = tag.ok_or(InvalidEntryId::NoTag)?;
         let tag = u32::from_str_radix(digits, 16).ok();
         let tag = tag.filter(|tag| format!("{tag:08x}") == digits);
         Ok(Self {
@@ -128,10 +119,13 @@ mod tests {
             ("", InvalidEntryId::Parts),
             ("a~b", InvalidEntryId::Parts),
             ("a~b~1~9c1f03ab~2", InvalidEntryId::Parts),
-            ("a~b~1", InvalidEntryId::NoTag),
-            ("~b~1", InvalidEntryId::Name(InvalidName::Empty)),
-            ("a/~b~1", InvalidEntryId::Name(InvalidName::Character('/'))),
-            ("a~b~", InvalidEntryId::Number),
+            ("a~b~1", InvalidEntryId::Parts),
+            ("~b~1~9c1f03ab", InvalidEntryId::Name(InvalidName::Empty)),
+            (
+                "a/~b~1~9c1f03ab",
+                InvalidEntryId::Name(InvalidName::Character('/')),
+            ),
+            ("a~b~~9c1f03ab", InvalidEntryId::Number),
             ("a~b~0~9c1f03ab", InvalidEntryId::Number),
             ("a~b~01~9c1f03ab", InvalidEntryId::Number),
             ("a~b~+1~9c1f03ab", InvalidEntryId::Number),

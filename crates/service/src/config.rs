@@ -102,9 +102,6 @@ pub struct Config {
 
 /// How a changed configuration file is applied.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
-#[schemars(extend("x-removed" = {
-    "debounce": "remove it: apply a file that was written in place with `mqtt-bridge reload` or SIGHUP, or replace the file by a rename"
-}))]
 pub struct ReloadSettings {
     /// Whether the bridge by itself applies a file that was replaced by a rename or a swapped link; a
     /// file that was written in place always needs SIGHUP or `mqtt-bridge reload`.

@@ -6,14 +6,13 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value};
 
 /// The texts for people in a description. They may change at any time.
-const TEXTS: [&str; 7] = [
+const TEXTS: [&str; 6] = [
     "description",
     "summary",
     "title",
     "example",
     "default",
     "version",
-    "x-removed",
 ];
 
 /// The places at which `new` no longer allows something that `old` promises: a removed field, call

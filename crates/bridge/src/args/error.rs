@@ -21,8 +21,6 @@ pub(crate) enum InvalidArgument {
     FolderAsTopic,
     #[error("this is the id of a message, not a topic: use --id")]
     MessageIdAsTopic,
-    #[error("this option no longer exists: {0}")]
-    Removed(&'static str),
     #[error(
         "it must be a local time such as 03:00 or '2026-11-30 03:00', a time with its zone such as \
          2026-11-30T08:00:00Z, or an age such as 90s, 15m, 2h or 7d"

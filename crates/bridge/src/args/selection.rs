@@ -69,19 +69,6 @@ pub(crate) struct SelectionArgs {
     reason: Option<Reason>,
 }
 
-/// The options of 0.1.0 that others have replaced. Each one is refused with its successor.
-#[derive(Debug, Args)]
-pub(crate) struct RemovedArgs {
-    #[arg(long = "contains", value_name = "VALUE", hide = true, value_parser = removed("use --text, which also searches topics"))]
-    _contains: Option<String>,
-    #[arg(long = "topic", value_name = "VALUE", hide = true, value_parser = removed("write the topic without --topic"))]
-    _topic: Option<String>,
-    #[arg(long = "message-id", value_name = "VALUE", hide = true, value_parser = removed("use --id"))]
-    _message_id: Option<String>,
-    #[arg(long = "dead-letter", value_name = "VALUE", hide = true, value_parser = removed("write the id without --dead-letter"))]
-    _dead_letter: Option<String>,
-}
-
 /// An argument without an option.
 #[derive(Debug, Clone)]
 enum Subject {
@@ -94,10 +81,6 @@ enum Subject {
 struct BindingSelector {
     route: Option<Name>,
     name: Name,
-}
-
-fn removed(remedy: &'static str) -> impl Fn(&str) -> Result<String, InvalidArgument> + Clone {
-    move |_| Err(InvalidArgument::Removed(remedy))
 }
 
 impl FromStr for Subject {
@@ -217,8 +200,6 @@ mod tests {
     struct Line {
         #[command(flatten)]
         selection: SelectionArgs,
-        #[command(flatten)]
-        _removed: RemovedArgs,
     }
 
     /// The parameters of the request, or the error.
@@ -257,13 +238,6 @@ mod tests {
             ("a~b", "route~binding~number"),
             ("a b", "two topics"),
             ("019ad4a2-5614-7707-8707-070707070707", "use --id"),
-            ("--contains a", "no longer exists: use --text"),
-            ("--topic a", "no longer exists: write the topic"),
-            ("--message-id a", "no longer exists: use --id"),
-            (
-                "--dead-letter a~b~1~9c1f03ab",
-                "no longer exists: write the id",
-            ),
         ] {
             assert!(
                 parameters(line).contains(expected),

@@ -7,7 +7,7 @@ use bridge_dlq_admin::types::{DeleteMessagesRequest, MessageQuery};
 use clap::Args;
 
 use super::{confirm, jobs};
-use crate::args::selection::{RemovedArgs, SelectionArgs};
+use crate::args::selection::SelectionArgs;
 use crate::args::{HEADING, RemoteArgs};
 use crate::client::{AdminClient, as_usage, local, remote};
 use crate::exit::{self, UsageError};
@@ -19,8 +19,6 @@ use crate::output;
 pub(crate) struct DeleteArgs {
     #[command(flatten)]
     selection: SelectionArgs,
-    #[command(flatten)]
-    _removed: RemovedArgs,
     /// All waiting messages, all dead letters and the whole archive
     #[arg(long, conflicts_with = "selection")]
     all: bool,

@@ -12,7 +12,7 @@ use clap::Args;
 use serde_json::json;
 
 use crate::args::SourceArgs;
-use crate::args::selection::{RemovedArgs, SelectionArgs};
+use crate::args::selection::SelectionArgs;
 use crate::client::{AdminClient, local};
 use crate::exit;
 use crate::output::{self, Column, Table, Text, format};
@@ -27,8 +27,6 @@ export that lacks rows gives 1.";
 pub(crate) struct FindArgs {
     #[command(flatten)]
     selection: SelectionArgs,
-    #[command(flatten)]
-    _removed: RemovedArgs,
     /// Show what was received and what was sent, as --text and --where do. This needs the archive
     #[arg(long)]
     payload: bool,

@@ -10,7 +10,7 @@ use clap::Args;
 use super::{confirm, jobs};
 use crate::args::RemoteArgs;
 use crate::args::error::InvalidArgument;
-use crate::args::selection::{RemovedArgs, SelectionArgs};
+use crate::args::selection::SelectionArgs;
 use crate::client::{AdminClient, as_usage, remote};
 use crate::exit::UsageError;
 use crate::output::format;
@@ -26,8 +26,6 @@ pub(super) const SPLIT_WARNING: &str =
 pub(crate) struct ResendArgs {
     #[command(flatten)]
     selection: SelectionArgs,
-    #[command(flatten)]
-    _removed: RemovedArgs,
     /// All archived messages that the route of the binding takes
     #[arg(long)]
     all: bool,

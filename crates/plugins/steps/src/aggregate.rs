@@ -75,10 +75,7 @@ pub struct AggregateSettings {
     #[schemars(transform = duration("1s", "730d"))]
     pub lateness: Option<Duration>,
     /// What happens to a reading that is too late for its window.
-    #[schemars(extend(
-        "default" = "dead_letter",
-        "x-removed" = { "separate": "remove `late`: a late reading now corrects its window, within `lateness`" }
-    ))]
+    #[schemars(extend("default" = "dead_letter"))]
     pub late: LatePolicy,
     /// What happens if a reading is published twice, with the same topic, payload and own time.
     #[schemars(extend("default" = "count"))]

@@ -17,16 +17,9 @@ use crate::route::spec::{
 
 /// The largest number of filters that are compared with each other. This is only for a warning.
 const MAX_COMPARED: usize = 1_000;
-/// The successor of a mode of version 0.1.0.
-const INSTEAD_OF_DIRECT_HOLD: &str = "the successor of `direct_hold` is a small queue that lets the source wait: \
-    remove this line, and give each binding `queue: { max_entries: 100, on_full: backpressure }`; \
-    the queue is in `data_dir`, which has to outlive the process";
 
 /// Takes messages from one session and publishes them to one or more destinations.
 #[derive(Debug, Deserialize, JsonSchema)]
-#[schemars(extend("x-removed" = {
-    "send_retry_budget": INSTEAD_OF_DIRECT_HOLD
-}))]
 pub struct RouteSection {
     /// The messages that the route takes.
     #[schemars(required)]
@@ -39,10 +32,7 @@ pub struct RouteSection {
     /// all bridges at one hub must name the hub.
     pub ordered_by: Option<String>,
     /// When the bridge acknowledges a message to the source.
-    #[schemars(extend(
-        "default" = "store_and_forward",
-        "x-removed" = { "direct_hold": INSTEAD_OF_DIRECT_HOLD }
-    ))]
+    #[schemars(extend("default" = "store_and_forward"))]
     pub delivery: DeliveryMode,
     /// The longest usual time between two messages; if the route receives nothing for longer, the
     /// bridge reports the condition `route_silent`; no check if left out.

@@ -199,10 +199,6 @@ impl Cursor<'_> {
                 field.key_error(&format!("unknown field `{name}`"), &remedy);
                 continue;
             }
-            if let Some(remedy) = keyword(keyword(schema, "x-removed"), name).as_str() {
-                field.key_error(&format!("the field `{name}` no longer exists"), remedy);
-                continue;
-            }
             misspelt.extend(nearest(name, &known).cloned());
             let remedy = self
                 .home_of(name, schema)

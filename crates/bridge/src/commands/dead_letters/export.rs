@@ -8,7 +8,7 @@ use bridge_dlq_admin::types::UnreadableEntry;
 use clap::Args;
 
 use crate::args::SourceArgs;
-use crate::args::selection::{RemovedArgs, SelectionArgs};
+use crate::args::selection::SelectionArgs;
 use crate::client::local;
 use crate::exit;
 use crate::output::{self, ExportWriter, format};
@@ -20,8 +20,6 @@ pub(crate) struct ExportArgs {
     source: SourceArgs,
     #[command(flatten)]
     selection: SelectionArgs,
-    #[command(flatten)]
-    _removed: RemovedArgs,
     /// Write to this file, which appears only when the export is complete. The default is standard
     /// output
     #[arg(long, short, value_name = "FILE")]

@@ -8,7 +8,7 @@ use clap::Args;
 use serde_json::json;
 
 use crate::args::SourceArgs;
-use crate::args::selection::{RemovedArgs, SelectionArgs};
+use crate::args::selection::SelectionArgs;
 use crate::client::{AdminClient, local};
 use crate::output::{self, Column, Table, Text, format};
 
@@ -19,8 +19,6 @@ pub(crate) struct ListArgs {
     source: SourceArgs,
     #[command(flatten)]
     selection: SelectionArgs,
-    #[command(flatten)]
-    _removed: RemovedArgs,
     /// Show at most this many
     #[arg(long, value_name = "COUNT", default_value_t = 50)]
     limit: usize,

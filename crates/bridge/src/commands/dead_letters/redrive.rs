@@ -9,7 +9,7 @@ use bridge_dlq_admin::types::{DeadLetterTotal, MessageQuery, RedriveRequest, Red
 use clap::Args;
 
 use super::originals;
-use crate::args::selection::{RemovedArgs, SelectionArgs};
+use crate::args::selection::SelectionArgs;
 use crate::args::{ConnectionArgs, HEADING, parse_wait, time};
 use crate::client::{AdminClient, ClientError, local, remote};
 use crate::commands::{confirm, jobs};
@@ -28,8 +28,6 @@ const MAX_FULL_LISTING: usize = 100;
 struct ChangeArgs {
     #[command(flatten)]
     selection: SelectionArgs,
-    #[command(flatten)]
-    _removed: RemovedArgs,
     /// All dead letters
     #[arg(long, conflicts_with = "selection")]
     all: bool,

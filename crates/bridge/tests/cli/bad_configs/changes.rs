@@ -12,12 +12,6 @@ fn moved_from(old: &str) -> String {
 }
 
 #[test]
-fn a_removed_setting_names_its_successor() {
-    let cases = [("debounce", format!("{GOOD}reload: {{ debounce: 60s }}\n"))];
-    insta::assert_snapshot!("removed_settings", refused(cases));
-}
-
-#[test]
 fn a_json_pointer_is_shown_as_a_path_of_jq() {
     let file = after(
         "        topic: \"plants/7/{topic}\"",

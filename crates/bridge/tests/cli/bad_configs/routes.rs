@@ -381,24 +381,6 @@ fn loops() {
 }
 
 #[test]
-fn direct_hold_is_refused_with_a_successor_that_is_valid() {
-    let queue = "queue: { max_entries: 100, on_full: backpressure }";
-    for (field, value) in [("delivery", "direct_hold"), ("send_retry_budget", "30s")] {
-        let text = with("    from:", &format!("    {field}: {value}\n    from:"));
-        let (said, satisfied) = check(text.as_bytes());
-        assert!(!satisfied, "{said}");
-        let place = format!("routes.telemetry.{field}");
-        for words in ["no longer exists", &place, queue] {
-            assert!(said.contains(words), "{words}:\n{said}");
-        }
-    }
-    let binding = "        session: cloud";
-    let successor = with(binding, &format!("{binding}\n        {queue}"));
-    let (said, satisfied) = check(successor.as_bytes());
-    assert!(satisfied, "{said}");
-}
-
-#[test]
 fn fields_that_do_nothing() {
     let cases = [
         (

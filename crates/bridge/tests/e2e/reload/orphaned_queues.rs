@@ -112,10 +112,6 @@ async fn i30_a_delete_of_an_orphaned_queue_answers_for_each_message_and_touches_
     let (mut env, mut new) = with_backlog(5_000).await;
     for (command, words) in [
         (
-            "queue purge all/old --yes",
-            "no longer exists: use `mqtt-bridge delete",
-        ),
-        (
             "queue reassign all/old --to all/old --yes",
             "the configuration has this binding",
         ),

@@ -479,10 +479,6 @@ fn check_says_where_a_reading_may_count_twice_and_what_is_wrong_with_a_window() 
             ),
             "as a further reading",
         ),
-        (
-            aggregate("every: 1m, late: separate"),
-            "now corrects its window",
-        ),
         (aggregate("every: 1s, lateness: 1h"), "write at most 1m40s"),
         (aggregate("every: 5mo"), "do not divide a year"),
         (

@@ -229,10 +229,6 @@ impl Cursor<'_> {
         if words.contains(&text.value.as_str()) {
             return Some(json!(text.value));
         }
-        if let Some(remedy) = keyword(keyword(schema, "x-removed"), &text.value).as_str() {
-            let word = text.class.described(&text.shown);
-            return self.reject(format_args!("{word} no longer exists"), remedy);
-        }
         let remedy = did_you_mean(&text.value, &words);
         self.reject(
             format_args!(
