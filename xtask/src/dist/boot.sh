@@ -23,7 +23,6 @@ if [ -e "$tools/bin/mosquitto" ]; then
     cp -a "$tools"/mosquitto* "$root/usr/local"
     cp "$tools"/bin/mosquitto* "$root/usr/local/bin"
 fi
-cp --recursive "${script%/*}/package-0.2.0" "$root/trial"
 # A target of its own, so that the services of this machine do not start.
 cat >"$root/etc/systemd/system/trial.target" <<'END'
 [Unit]

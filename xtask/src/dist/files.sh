@@ -21,5 +21,4 @@ cat /usr/share/ca-certificates/mozilla/*.crt >"$root/etc/ssl/certs/ca-certificat
 # Where the OpenSSL of Debian looks for them.
 mkdir -p "$root/usr/lib/ssl"
 ln -s /etc/ssl/certs/ca-certificates.crt "$root/usr/lib/ssl/cert.pem"
-# `bridge` is the name of the user up to 0.2.0.
-printf '%s:x:65532:65532::/var/lib/mqtt-bridge:/sbin/nologin\n' mqtt-bridge bridge >"$root/etc/passwd"
+echo mqtt-bridge:x:65532:65532::/var/lib/mqtt-bridge:/sbin/nologin >"$root/etc/passwd"
