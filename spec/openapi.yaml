@@ -3927,6 +3927,7 @@ components:
             description: A replica that shares its store with others.
             required:
             - name
+            - role
             - seen
             - bindings
             properties:
@@ -3942,10 +3943,8 @@ components:
                 type: string
                 description: "`bridge.instance_id` of its configuration."
               role:
-                oneOf:
-                - $ref: "#/components/schemas/ReplicaRole"
-                  description: Absent if the replica has an older version.
-                - type: "null"
+                $ref: "#/components/schemas/ReplicaRole"
+                description: Its role.
               seen:
                 type: string
                 format: date-time
@@ -5171,6 +5170,7 @@ components:
       description: A replica that shares its store with others.
       required:
       - name
+      - role
       - seen
       - bindings
       properties:
@@ -5186,10 +5186,8 @@ components:
           type: string
           description: "`bridge.instance_id` of its configuration."
         role:
-          oneOf:
-          - $ref: "#/components/schemas/ReplicaRole"
-            description: Absent if the replica has an older version.
-          - type: "null"
+          $ref: "#/components/schemas/ReplicaRole"
+          description: Its role.
         seen:
           type: string
           format: date-time

@@ -58,7 +58,7 @@ function make(replica) {
  */
 function update(row, replica) {
 	const [, role, states, ...rest] = row.children;
-	say(role, visible(replica.role ?? '–'));
+	say(role, visible(replica.role));
 	keyed(
 		states,
 		[...groups(replica.bindings, (binding) => binding.state)],

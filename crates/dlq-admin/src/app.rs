@@ -242,7 +242,7 @@ impl OtherReplicas {
         let mut running = self
             .views
             .iter()
-            .filter(|it| it.role != Some(ReplicaRole::Silent));
+            .filter(|it| it.role != ReplicaRole::Silent);
         running.any(|replica| replica.process_id.as_deref() == Some(process_id))
     }
 }

@@ -153,7 +153,7 @@ impl Mailbox {
         request: &ForwardedRequest,
         is_enough: fn(&ForwardedResponse) -> bool,
     ) -> Vec<CallState> {
-        let running = to.iter().filter(|it| it.role != Some(ReplicaRole::Silent));
+        let running = to.iter().filter(|it| it.role != ReplicaRole::Silent);
         let recipients = running.filter_map(|replica| replica.process_id.clone());
         let call = ForwardedCall {
             request: request.clone(),

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{
-    BindingView, BridgeView, ConnectionView, DeadLetterGroupList, MessageQuery, ReplicaRole,
-    ReplicaView, RouteView, SessionView,
+    BindingView, BridgeView, ConnectionView, DeadLetterGroupList, MessageQuery, ReplicaView,
+    RouteView, SessionView,
 };
 use bridge_queue::JournalSnapshot;
 use clap::Args;
@@ -223,7 +223,7 @@ fn add_replicas(text: &mut Text, replicas: &[(&ReplicaView, Vec<BindingView>)]) 
         let mark = if replica.is_self { " (this one)" } else { "" };
         [
             format!("{}{mark}", replica.name),
-            format::or_dash(replica.role.map(ReplicaRole::as_str)),
+            replica.role.as_str().to_owned(),
             sum(|view| view.queue.entries).to_string(),
             sum(|view| view.deferred.entries).to_string(),
             sum(|view| view.dead_letters.entries).to_string(),

@@ -45,7 +45,7 @@ pub(crate) async fn synchronize(app: &AppState) {
             others.conditions.clear();
             others.obstacles.clear();
             for view in &mut others.views {
-                view.role = Some(ReplicaRole::Silent);
+                view.role = ReplicaRole::Silent;
             }
         }
     }
@@ -163,9 +163,10 @@ fn add_replica(others: &mut OtherReplicas, peer: PeerReplica, now: Timestamp) {
             stays: take("stays") == Some(Value::Bool(true)),
             age: peer.age,
         });
-        parse(take("role"))
+        // A newer replica may have a role that this version does not know.
+        parse::<Option<_>>(take("role")).unwrap_or(ReplicaRole::Member)
     } else {
-        Some(ReplicaRole::Silent)
+        ReplicaRole::Silent
     };
     let mut conditions: Vec<ConditionView> = serde_json::from_value(conditions).unwrap_or_default();
     conditions.retain(|_| peer.age < MAX_SILENCE);
@@ -218,7 +219,7 @@ pub(crate) async fn list(
         let status = state::status(&app)?;
         items.push(ReplicaView {
             name: app.bridge.described().replica.clone().unwrap_or_default(),
-            role: Some(state::role(&app, &status)),
+            role: state::role(&app, &status),
             is_self: true,
             seen: app.clock.wall().to_string(),
             bindings: json!(state::views(&app, &status)),

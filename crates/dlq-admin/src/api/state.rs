@@ -371,7 +371,7 @@ pub(crate) async fn bindings(
 
 /// Every binding of any replica, with the numbers of all replicas.
 fn views_of_all(app: &AppState, status: &RuntimeStatus) -> Vec<BindingView> {
-    let own = (Some(role(app, status)), views(app, status));
+    let own = (role(app, status), views(app, status));
     let others = app.others.lock();
     let others = others.views.iter().map(|replica| {
         (

@@ -407,9 +407,8 @@ impl ReplicaRole {
 pub struct ReplicaView {
     /// `bridge.instance_id` of its configuration.
     pub name: String,
-    /// Absent if the replica has an older version.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub role: Option<ReplicaRole>,
+    /// Its role.
+    pub role: ReplicaRole,
     /// Whether this is the replica that answers.
     #[serde(default)]
     pub is_self: bool,
@@ -420,7 +419,7 @@ pub struct ReplicaView {
     // Passed on unchanged, because the other replica may have another version.
     #[schema(value_type = Vec<BindingView>)]
     pub bindings: Value,
-    /// The id of its process in the mailbox; `None` if the replica has an older version.
+    /// The id of its process in the mailbox; `None` for the replica that answers.
     #[serde(skip)]
     pub(crate) process_id: Option<String>,
 }

@@ -186,7 +186,7 @@ async fn i30_messages_that_wait_at_another_replica_are_found_and_a_killed_one_is
 async fn an_older_database_is_upgraded_and_the_retention_deletes_chains_of_gone_replicas() {
     let mut group = Group::prepare(Reading::Shared).await;
     group.route = "trail_key: .id";
-    // To the others, a replica without a trail looks like one of an older version.
+    // A replica without a trail does not need the tables that an older database lacks.
     group.top = "trail: off";
     group.add().await;
     group.first_owner().await;

@@ -90,7 +90,7 @@ impl PartRunner for DeleteParts {
             }
             let others = self.app.others.lock().views.clone();
             for replica in others.iter().take_while(|_| !cancelled.is_cancelled()) {
-                if replica.role == Some(ReplicaRole::Silent) {
+                if replica.role == ReplicaRole::Silent {
                     // Most likely it has ended. The job finds its stored messages in the database.
                     all.notes.push(format!(
                         "remains: what is in the memory of replica {}, which does not answer",

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::types::{BindingView, MessageRates, MessageTotals, QueueSize, ReplicaRole};
 
 /// The bindings of one replica, with its role.
-pub(super) type ReplicaBindings = (Option<ReplicaRole>, Vec<BindingView>);
+pub(super) type ReplicaBindings = (ReplicaRole, Vec<BindingView>);
 
 /// The bindings of all `replicas`, each with the numbers of all, in the order of their first appearance.
 /// The state of a binding is the worst one among the replicas that send.
@@ -18,14 +18,14 @@ pub(super) fn add_up(
 ) -> Vec<BindingView> {
     let has_active = replicas
         .iter()
-        .any(|(role, _)| *role == Some(ReplicaRole::Active));
+        .any(|(role, _)| *role == ReplicaRole::Active);
     // Each sum says whether its state is that of a replica that sends.
     let mut sums = Vec::<(BindingView, bool)>::new();
     // During a rollout, a queue can have two names, and a name can have two queues.
     let (mut by_queue, mut by_name) = (BTreeMap::new(), BTreeMap::new());
     for (role, bindings) in replicas {
-        let is_silent = role == Some(ReplicaRole::Silent);
-        let sends = !is_silent && !matches!(role, Some(ReplicaRole::Standby | ReplicaRole::Left));
+        let is_silent = role == ReplicaRole::Silent;
+        let sends = !is_silent && !matches!(role, ReplicaRole::Standby | ReplicaRole::Left);
         for other in bindings {
             if is_silent && has_active && is_exclusive(&other.route) {
                 continue;
@@ -114,7 +114,7 @@ mod tests {
             "queue": size(queued), "deferred": size(0), "dead_letters": size(0),
             "oldest_seconds": queued, "in_progress": 0, "held_dead_letters": 0,
         });
-        (Some(role), vec![serde_json::from_value(binding).unwrap()])
+        (role, vec![serde_json::from_value(binding).unwrap()])
     }
 
     /// The state, the queued messages and the age, as each of the replicas adds them up.

@@ -28,8 +28,8 @@ CREATE TABLE bridge_retained_record (
 );
 CREATE INDEX ON bridge_retained_record (bridge, noted);";
 
-/// Makes the table, with the times that version 0.2.0 has written to `bridge_retained`. That table stays,
-/// because replicas of that version may still use it. Call this within a transaction.
+/// Makes the table, with the times that version 0.2.0 has written to `bridge_retained`. That table stays
+/// until the operator drops it. Call this within a transaction.
 pub(super) async fn create_table(client: &Connection) -> Result<(), Error> {
     client.batch_execute(CREATE_TABLE).await?;
     if !client.has_table("bridge_retained").await? {
