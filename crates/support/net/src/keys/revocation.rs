@@ -11,31 +11,43 @@ use tokio_rustls::rustls::pki_types::{
     CertificateDer, SignatureVerificationAlgorithm, SubjectPublicKeyInfoDer,
 };
 use webpki::RawPublicKeyEntity;
-use x509_cert::der::{AnyRef, Decode as _, Reader as _, SliceReader};
-use x509_cert::time::Time;
-
-const INTEGER: u8 = 0x02;
-const SEQUENCE: u8 = 0x30;
-/// The tag of the version of a certificate.
-const VERSION: u8 = 0xA0;
-/// The tag of the extensions of a list, and of the name of a distribution point.
-const FIRST_OPTION: u8 = 0xA0;
-/// The object identifiers of two extensions, with their tags and lengths (RFC 5280 §5.2.4 and §5.2.5).
-const DELTA_INDICATOR: &[u8] = &[6, 3, 0x55, 0x1D, 27];
-const DISTRIBUTION_POINT: &[u8] = &[6, 3, 0x55, 0x1D, 28];
+use x509_cert::der::Decode as _;
+use x509_cert::ext::pkix::crl::{CrlDistributionPoints, IssuingDistributionPoint};
+use x509_cert::ext::pkix::name::DistributionPointName;
+use x509_parser::oid_registry::{
+    OID_X509_EXT_CRL_DISTRIBUTION_POINTS, OID_X509_EXT_DELTA_CRL_INDICATOR,
+    OID_X509_EXT_ISSUER_DISTRIBUTION_POINT,
+};
+use x509_parser::revocation_list::TbsCertList;
+use x509_parser::time::ASN1Time;
+use x509_parser::{parse_x509_certificate, parse_x509_crl};
 
 /// The list of one authority.
 #[derive(Debug, Clone)]
 pub(crate) struct RevocationList {
-    der: Vec<u8>,
+    signed: SignedBytes,
     issuer: Vec<u8>,
     serials: HashSet<Vec<u8>>,
-    /// Whether it has only the changes since another list.
-    is_delta: bool,
-    /// If the authority splits its list: the address of this part, as it is encoded. Each certificate names its part.
-    part: Option<Vec<u8>>,
+    scope: ListScope,
     /// When the authority has promised the next list.
     pub(crate) next_update: Option<Timestamp>,
+}
+
+/// The certificates of its authority for which a list is complete (RFC 5280 §5.2.4 and §5.2.5).
+#[derive(Debug, Clone)]
+enum ListScope {
+    All,
+    /// The authority splits its list. Each certificate names its part.
+    Part(DistributionPointName),
+    /// The list has only the changes since another list, or the name of its part cannot be read.
+    Nothing,
+}
+
+/// The signed part of a certificate or a list, as it was sent. Encoding it again may change its dates.
+#[derive(Debug, Clone)]
+pub(super) struct SignedBytes {
+    message: Vec<u8>,
+    signature: Vec<u8>,
 }
 
 /// The lists that apply to the certificates of the other side.
@@ -51,37 +63,31 @@ pub(super) struct Revocations {
 /// The fields of a certificate, as they are encoded.
 pub(super) struct CertificateFields<'a> {
     der: &'a [u8],
+    pub(super) signed: SignedBytes,
     serial: &'a [u8],
     pub(super) issuer: &'a [u8],
     pub(super) subject: &'a [u8],
     public_key: &'a [u8],
+    /// The value of the extension that names the parts of a split list.
+    distribution_points: Option<&'a [u8]>,
     pub(super) not_after: Option<Timestamp>,
 }
 
 impl RevocationList {
     pub(super) fn parse(der: &[u8]) -> Option<Self> {
-        let fields = elements(elements(der)?.first()?)?;
-        let mut fields = fields.into_iter().skip_while(|it| has_tag(it, INTEGER));
-        let issuer = fields.nth(1)?.to_vec();
-        time(fields.next()?)?;
-        let rest: Vec<_> = fields.collect();
-        let entries = rest.iter().find(|it| has_tag(it, SEQUENCE));
-        let entries = entries.map_or(Some(Vec::new()), |it| elements(it))?;
-        let serial = |entry| Some(elements(entry)?.first()?.to_vec());
-        let extensions = rest.iter().find(|it| has_tag(it, FIRST_OPTION));
-        let extensions = extensions.map_or(Some(Vec::new()), |it| elements(content(it)?))?;
-        let extensions: Vec<_> = extensions
-            .into_iter()
-            .map(elements)
-            .collect::<Option<_>>()?;
-        let extension = |id| extensions.iter().find(|it| it.first() == Some(&id))?.last();
+        let Ok(([], list)) = parse_x509_crl(der) else {
+            return None;
+        };
+        let revoked = list.iter_revoked_certificates();
         Some(Self {
-            is_delta: extension(DELTA_INDICATOR).is_some(),
-            part: extension(DISTRIBUTION_POINT).and_then(|it| first_address(it)),
-            der: der.to_vec(),
-            issuer,
-            serials: entries.into_iter().map(serial).collect::<Option<_>>()?,
-            next_update: rest.first().and_then(|it| time(it)),
+            signed: SignedBytes {
+                message: list.tbs_cert_list.as_ref().to_vec(),
+                signature: list.signature_value.data.to_vec(),
+            },
+            issuer: list.issuer().as_raw().to_vec(),
+            serials: revoked.map(|it| it.raw_serial().to_vec()).collect(),
+            scope: ListScope::of(&list.tbs_cert_list),
+            next_update: list.next_update().and_then(timestamp),
         })
     }
 
@@ -92,14 +98,34 @@ impl RevocationList {
 
     /// Whether this list would have the certificate if that were revoked.
     fn covers(&self, certificate: &CertificateFields<'_>) -> bool {
-        let names_part = |part: &Vec<u8>| certificate.der.windows(part.len()).any(|it| it == part);
         self.issuer == certificate.issuer
-            && !self.is_delta
-            && self.part.as_ref().is_none_or(names_part)
+            && match &self.scope {
+                ListScope::All => true,
+                ListScope::Part(part) => certificate.names_part(part),
+                ListScope::Nothing => false,
+            }
     }
 
     fn revokes(&self, certificate: &CertificateFields<'_>) -> bool {
         self.issuer == certificate.issuer && self.serials.contains(certificate.serial)
+    }
+}
+
+impl ListScope {
+    fn of(list: &TbsCertList<'_>) -> Self {
+        if list
+            .find_extension(&OID_X509_EXT_DELTA_CRL_INDICATOR)
+            .is_some()
+        {
+            return Self::Nothing;
+        }
+        let Some(extension) = list.find_extension(&OID_X509_EXT_ISSUER_DISTRIBUTION_POINT) else {
+            return Self::All;
+        };
+        match IssuingDistributionPoint::from_der(extension.value) {
+            Ok(point) => point.distribution_point.map_or(Self::All, Self::Part),
+            Err(_) => Self::Nothing,
+        }
     }
 }
 
@@ -130,8 +156,8 @@ impl Revocations {
         }
         // Lists are often fetched without TLS, so only one with the signature of the issuer shows that it is not revoked.
         let is_covered = !self.must_cover
-            || (issuers.find(|issuer| issuer.has_signed(own.der)))
-                .is_some_and(|issuer| lists.any(|list| issuer.has_signed(&list.der)));
+            || (issuers.find(|issuer| issuer.has_signed(&own.signed)))
+                .is_some_and(|issuer| lists.any(|list| issuer.has_signed(&list.signed)));
         is_covered
             .then_some(())
             .ok_or(CertificateError::UnknownRevocationStatus)
@@ -145,7 +171,9 @@ impl Revocations {
                 return true;
             }
             let issuers = others.iter().filter(|it| it.subject == certificate.issuer);
-            open.extend(issuers.filter(|it| it.has_signed(certificate.der) && seen.insert(it.der)));
+            open.extend(
+                issuers.filter(|it| it.has_signed(&certificate.signed) && seen.insert(it.der)),
+            );
         }
         false
     }
@@ -154,36 +182,57 @@ impl Revocations {
 impl<'a> CertificateFields<'a> {
     /// RFC 5280 §4.1.
     pub(super) fn of(der: &'a [u8]) -> Option<Self> {
-        let mut fields = elements(elements(der)?.first()?)?;
-        fields.retain(|it| !has_tag(it, VERSION));
-        let &[serial, _, issuer, validity, subject, public_key] = fields.first_chunk()?;
+        let Ok(([], certificate)) = parse_x509_certificate(der) else {
+            return None;
+        };
+        let fields = &certificate.tbs_certificate;
+        let points = fields.get_extension_unique(&OID_X509_EXT_CRL_DISTRIBUTION_POINTS);
         Some(Self {
             der,
-            serial,
-            issuer,
-            subject,
-            public_key,
-            not_after: elements(validity)?.last().and_then(|it| time(it)),
+            signed: SignedBytes {
+                message: fields.as_ref().to_vec(),
+                signature: certificate.signature_value.data.to_vec(),
+            },
+            serial: fields.raw_serial(),
+            issuer: fields.issuer.as_raw(),
+            subject: fields.subject.as_raw(),
+            public_key: fields.subject_pki.raw,
+            distribution_points: points.ok().flatten().map(|it| it.value),
+            not_after: timestamp(fields.validity.not_after),
         })
     }
 
-    /// Whether the key of this certificate has signed another certificate, or a list. The signature covers the
-    /// first field as it was sent. Encoding that again may change its dates.
-    pub(super) fn has_signed(&self, der: &[u8]) -> bool {
-        let verify = || {
-            let &[message, _, signature] = elements(der)?.first_chunk()?;
-            let signature = AnyRef::from_der(signature).ok()?.value().get(1..)?;
-            let algorithms = super::crypto_provider()
-                .signature_verification_algorithms
-                .all;
-            Some(is_signature(
-                &self.public_key.into(),
-                algorithms,
-                message,
-                signature,
-            ))
+    /// Whether the key of this certificate has signed another certificate, or a list.
+    pub(super) fn has_signed(&self, signed: &SignedBytes) -> bool {
+        let algorithms = super::crypto_provider()
+            .signature_verification_algorithms
+            .all;
+        is_signature(
+            &self.public_key.into(),
+            algorithms,
+            &signed.message,
+            &signed.signature,
+        )
+    }
+
+    /// Whether this certificate has one of the names of a part of a split list (RFC 5280 §6.3.3).
+    fn names_part(&self, part: &DistributionPointName) -> bool {
+        use DistributionPointName::FullName;
+
+        let Some(Ok(points)) = self
+            .distribution_points
+            .map(CrlDistributionPoints::from_der)
+        else {
+            return false;
         };
-        verify() == Some(true)
+        let mut own = points
+            .0
+            .iter()
+            .filter_map(|it| it.distribution_point.as_ref());
+        own.any(|own| match (own, part) {
+            (FullName(own), FullName(names)) => own.iter().any(|name| names.contains(name)),
+            _ => own == part,
+        })
     }
 }
 
@@ -199,31 +248,7 @@ pub(super) fn is_signature(
     })
 }
 
-/// The first name in the value of the extension `issuingDistributionPoint`.
-fn first_address(value: &[u8]) -> Option<Vec<u8>> {
-    let point = *elements(content(value)?)?.first()?;
-    let names = content(content(point).filter(|_| has_tag(point, FIRST_OPTION))?)?;
-    Some(SliceReader::new(names).ok()?.tlv_bytes().ok()?.to_vec())
-}
-
-fn content(element: &[u8]) -> Option<&[u8]> {
-    Some(AnyRef::from_der(element).ok()?.value())
-}
-
-/// The elements of a sequence, each with its tag and its length.
-fn elements(sequence: &[u8]) -> Option<Vec<&[u8]>> {
-    let (mut reader, mut all) = (SliceReader::new(content(sequence)?).ok()?, Vec::new());
-    while !reader.is_finished() {
-        all.push(reader.tlv_bytes().ok()?);
-    }
-    has_tag(sequence, SEQUENCE).then_some(all)
-}
-
-fn has_tag(element: &[u8], tag: u8) -> bool {
-    element.first() == Some(&tag)
-}
-
-fn time(element: &[u8]) -> Option<Timestamp> {
-    let millis = Time::from_der(element).ok()?.to_unix_duration().as_millis();
-    u64::try_from(millis).ok().map(Timestamp::from_millis)
+fn timestamp(time: ASN1Time) -> Option<Timestamp> {
+    let seconds = u64::try_from(time.timestamp()).ok()?;
+    Some(Timestamp::from_millis(seconds.saturating_mul(1_000)))
 }

@@ -103,11 +103,12 @@ impl CertificateVerifier {
     /// count, because nothing here applies them to a common name.
     fn has_signed(issuer: &[u8], presented: &[u8]) -> Option<()> {
         let fields = CertificateFields::of(issuer)?;
+        let signed = CertificateFields::of(presented)?.signed;
         let issuer = Certificate::from_der(issuer).ok()?;
         let certificate = Certificate::from_der(presented).ok()?;
         let may_sign = issuer.tbs_certificate().subject() == certificate.tbs_certificate().issuer()
             && !has_extension(&issuer, ID_CE_NAME_CONSTRAINTS);
-        (may_sign && fields.has_signed(presented)).then_some(())
+        (may_sign && fields.has_signed(&signed)).then_some(())
     }
 }
 
