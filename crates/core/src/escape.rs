@@ -2,6 +2,8 @@
 
 use std::fmt::Write as _;
 
+use percent_encoding::percent_encode_byte;
+
 /// Makes untrusted text safe for a terminal, on one line. Backslashes and the characters of
 /// [`is_unsafe`] become escapes.
 pub fn escape(text: &str) -> String {
@@ -91,10 +93,7 @@ pub fn csv_cell(text: &str) -> String {
 
 /// Appends each byte of `c` as `%XX` (RFC 3986 §2.1).
 pub fn push_percent_encoded(text: &mut String, c: char) {
-    for byte in c.encode_utf8(&mut [0; 4]).bytes() {
-        // Writing into a String cannot fail.
-        let _ = write!(text, "%{byte:02X}");
-    }
+    text.extend(c.encode_utf8(&mut [0; 4]).bytes().map(percent_encode_byte));
 }
 
 /// Whether a broker may close the connection on a text with this character (MQTT 5 §1.5.4).

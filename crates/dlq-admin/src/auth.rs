@@ -15,6 +15,7 @@ use bridge_core::{Clock, Name, Timestamp};
 use bridge_net::http::Throttle;
 use bridge_net::keys::Reload;
 use bridge_trail::Actor;
+use cookie::{Cookie, SameSite};
 use parking_lot::Mutex;
 use rustix::process::geteuid;
 use serde::{Deserialize, Serialize};
@@ -521,9 +522,10 @@ fn cookies(headers: &HeaderMap, peer: Peer) -> impl Iterator<Item = &str> {
     let values = headers.get_all(header::COOKIE).into_iter();
     values
         .filter_map(|value| value.to_str().ok())
-        .flat_map(|value| value.split(';'))
-        .filter_map(|pair| pair.trim().split_once('='))
-        .filter_map(move |(name, value)| name.starts_with(prefix).then_some(value))
+        .flat_map(Cookie::split_parse)
+        .filter_map(Result::ok)
+        .filter(move |cookie| cookie.name().starts_with(prefix))
+        .filter_map(|cookie| cookie.value_raw())
 }
 
 /// A browser has one set of cookies for all ports of a host (RFC 6265 §8.5). So the name has the port, or else a login
@@ -533,11 +535,14 @@ fn set_cookie(secret: &str, request: &HeaderMap, peer: Peer, lifetime: Duration)
     let port = host.and_then(|host| host.rsplit_once(':')?.1.parse::<u16>().ok());
     let port = port.map_or_default(|port| format!("-{port}"));
     let name = format!("{}{port}", cookie_prefix(peer));
-    let secure = if peer.encrypted { "; Secure" } else { "" };
-    let seconds = lifetime.as_secs();
-    let text =
-        format!("{name}={secret}; Path=/; HttpOnly; SameSite=Strict; Max-Age={seconds}{secure}");
-    HeaderValue::from_str(&text).unwrap_or_else(|_| HeaderValue::from_static(""))
+    let cookie = Cookie::build((name, secret))
+        .path("/")
+        .http_only(true)
+        .same_site(SameSite::Strict)
+        .secure(peer.encrypted)
+        .max_age(lifetime.try_into().unwrap_or_default())
+        .build();
+    HeaderValue::from_str(&cookie.to_string()).unwrap_or_else(|_| HeaderValue::from_static(""))
 }
 
 /// A browser sends the cookie with every request, even if another site has caused the request. So a

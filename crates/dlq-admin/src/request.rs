@@ -189,18 +189,9 @@ impl Query {
 /// Whether the `%` codes of a query make valid UTF-8. The parser of forms would replace invalid
 /// bytes, and so change the value.
 fn is_text(query: &str) -> bool {
-    let mut parts = query.split('%');
-    let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
-    for part in parts {
-        let (digits, rest) = part.split_at_checked(2).unwrap_or((part, ""));
-        let is_hex = digits.len() == 2 && digits.bytes().all(|byte| byte.is_ascii_hexdigit());
-        match u8::from_str_radix(digits, 16) {
-            Ok(byte) if is_hex => bytes.push(byte),
-            _ => bytes.extend_from_slice(digits.as_bytes()),
-        }
-        bytes.extend_from_slice(rest.as_bytes());
-    }
-    std::str::from_utf8(&bytes).is_ok()
+    percent_encoding::percent_decode_str(query)
+        .decode_utf8()
+        .is_ok()
 }
 
 impl<S: Send + Sync> FromRequestParts<S> for Query {

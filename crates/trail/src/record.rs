@@ -9,6 +9,7 @@ use bridge_core::{
     BindingKey, DiscardReason, MessageId, Name, Reason, Seq, StepId, StoredMessage, Timestamp,
     Topic,
 };
+use data_encoding::HEXLOWER;
 
 /// What became of one message at one binding.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -318,7 +319,7 @@ impl FromStr for PayloadDigest {
 
 impl fmt::Display for PayloadDigest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+        HEXLOWER.encode_write(&self.0, f)
     }
 }
 

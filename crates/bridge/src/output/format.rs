@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use bridge_dlq_admin::types::BudgetsView;
 use bytesize::ByteSize;
+use data_encoding::HEXLOWER;
 
 /// Bytes as a table. Each row has the offset, sixteen bytes in hexadecimal, and the same bytes as
 /// ASCII.
 pub(crate) fn hex(bytes: &[u8]) -> String {
     let mut out = String::new();
     for (row, chunk) in bytes.chunks(16).enumerate() {
-        let digits: Vec<String> = chunk.iter().map(|byte| format!("{byte:02x}")).collect();
         let plain = |byte: &u8| {
             if byte.is_ascii_graphic() || *byte == b' ' {
                 char::from(*byte)
@@ -21,9 +21,15 @@ pub(crate) fn hex(bytes: &[u8]) -> String {
             }
         };
         let text: String = chunk.iter().map(plain).collect();
-        let _ = writeln!(out, "{:08x}  {:<47}  {text}", row * 16, digits.join(" "));
+        let _ = writeln!(out, "{:08x}  {:<47}  {text}", row * 16, spaced_hex(chunk));
     }
     out
+}
+
+/// Bytes in hexadecimal, with a space between two bytes.
+pub(crate) fn spaced_hex(bytes: &[u8]) -> String {
+    let digits: Vec<_> = bytes.chunks(1).map(|it| HEXLOWER.encode(it)).collect();
+    digits.join(" ")
 }
 
 /// A number with its noun: `1 message`, `2 messages`.

@@ -4,6 +4,7 @@ use bridge_core::escape::escape;
 use bridge_dlq_admin::types::{ConditionView, PropertiesView};
 use data_encoding::BASE64;
 
+use super::format::spaced_hex;
 use super::table::{Column, Table};
 
 /// Collects the lines of an answer, and escapes them.
@@ -36,8 +37,7 @@ impl Text {
         self.optional("response topic", properties.response_topic.as_ref());
         if let Some(base64) = &properties.correlation_data {
             let bytes = BASE64.decode(base64.as_bytes()).unwrap_or_default();
-            let digits: Vec<String> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-            self.field("correlation data", digits.join(" "));
+            self.field("correlation data", spaced_hex(&bytes));
         }
         for (name, value) in &properties.user_properties {
             self.field("user property", format!("{name} = {value}"));

@@ -159,21 +159,11 @@ mod tests {
 
     /// What a receiver does to get the topic back.
     fn undotted(subject: &str) -> String {
-        let level = |token: &str| {
-            let (mut rest, mut bytes) = (token.as_bytes(), Vec::new());
-            while let Some((&first, after)) = rest.split_first() {
-                let digits = after
-                    .get(..2)
-                    .filter(|it| it.iter().all(u8::is_ascii_hexdigit));
-                if let Some(digits) = digits.filter(|_| first == b'%') {
-                    bytes.push(u8::from_str_radix(str::from_utf8(digits).unwrap(), 16).unwrap());
-                    rest = &after[2..];
-                } else {
-                    bytes.extend((token != "%").then_some(first));
-                    rest = after;
-                }
-            }
-            String::from_utf8(bytes).unwrap()
+        let level = |token| match token {
+            "%" => "".into(),
+            _ => percent_encoding::percent_decode_str(token)
+                .decode_utf8()
+                .unwrap(),
         };
         subject.split('.').map(level).collect::<Vec<_>>().join("/")
     }

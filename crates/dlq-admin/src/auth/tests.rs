@@ -88,7 +88,7 @@ async fn logged_in(auth: &Auth, encrypted: bool) -> String {
     let opened = opened.ok().unwrap();
     let cookie = opened.cookie.to_str().unwrap();
     assert!(cookie.contains("HttpOnly; SameSite=Strict"), "{cookie}");
-    assert_eq!(cookie.ends_with("; Secure"), encrypted, "{cookie}");
+    assert_eq!(cookie.contains("; Secure"), encrypted, "{cookie}");
     assert!(!cookie.contains("right"), "{cookie}");
     cookie.split(';').next().unwrap().to_owned()
 }

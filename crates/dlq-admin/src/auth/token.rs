@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use bridge_net::keys::{FileContents, Reloading};
+use data_encoding::HEXLOWER;
 use ring::digest::{Context, SHA256, digest};
 use ring::hmac;
 use subtle::ConstantTimeEq as _;
@@ -104,8 +105,7 @@ impl Token {
     /// The name of the token in the audit log. It is too short to find the token, but long enough
     /// to tell two tokens apart.
     pub(crate) fn fingerprint(&self) -> String {
-        let [a, b, c] = self.fingerprint;
-        format!("{a:02x}{b:02x}{c:02x}")
+        HEXLOWER.encode(&self.fingerprint)
     }
 }
 

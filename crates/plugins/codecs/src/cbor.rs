@@ -78,11 +78,8 @@ mod tests {
     use super::*;
 
     fn json(hex: &str) -> String {
-        let bytes = hex
-            .as_bytes()
-            .chunks(2)
-            .map(|it| u8::from_str_radix(str::from_utf8(it).unwrap(), 16).unwrap());
-        to_json(&bytes.collect::<Vec<_>>()).map_or_else(
+        let bytes = data_encoding::HEXLOWER_PERMISSIVE.decode(hex.as_bytes());
+        to_json(&bytes.unwrap()).map_or_else(
             |error| error.to_string(),
             |it| String::from_utf8(it).unwrap(),
         )

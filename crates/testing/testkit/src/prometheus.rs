@@ -92,8 +92,8 @@ impl Prometheus {
     /// # Panics
     /// If Prometheus refuses the query.
     pub async fn query(&self, expression: &str) -> Vec<f64> {
-        let encoded: Vec<_> = expression.bytes().map(|it| format!("%{it:02x}")).collect();
-        let path = format!("/api/v1/query?query={}", encoded.concat());
+        let encoded: String = form_urlencoded::byte_serialize(expression.as_bytes()).collect();
+        let path = format!("/api/v1/query?query={encoded}");
         let answer = http::get(self.port.port(), &path).await;
         let body = answer.expect("Prometheus answers").body;
         let answer: Value = serde_json::from_str(&body).expect("the answer is JSON");

@@ -8,7 +8,7 @@ use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{
     IncidentView, MessagePage, MessageQuery, MessageView, OriginalView, StepResultView,
 };
-use data_encoding::BASE64;
+use data_encoding::{BASE64, HEXLOWER};
 use serde_json::json;
 
 use super::{FindArgs, add_new, whereabouts};
@@ -382,10 +382,8 @@ fn after_steps(original: &OriginalView, message: &MessageView) -> Vec<String> {
 fn payload(base64: &str, text: Option<&String>) -> String {
     let bytes = BASE64.decode(base64.as_bytes()).unwrap_or_default();
     let text = text.cloned().unwrap_or_else(|| {
-        bytes
-            .iter()
-            .take(MAX_SHOWN)
-            .fold("0x".to_owned(), |text, byte| format!("{text}{byte:02x}"))
+        let start = bytes.get(..MAX_SHOWN).unwrap_or(&bytes);
+        format!("0x{}", HEXLOWER.encode(start))
     });
     match text
         .char_indices()

@@ -237,18 +237,13 @@ impl RowWriter {
         }
     }
 
-    /// The cells have no line breaks, so only commas and quotes need quoting (RFC 4180 §2).
+    /// Adds one line (RFC 4180 §2).
     fn add_csv(&mut self, cells: impl IntoIterator<Item = String>) {
-        let quoted = cells.into_iter().map(|cell| {
-            if cell.contains([',', '"']) {
-                format!("\"{}\"", cell.replace('"', "\"\""))
-            } else {
-                cell
-            }
-        });
-        self.lines
-            .extend(quoted.collect::<Vec<_>>().join(",").as_bytes());
-        self.lines.extend(b"\r\n");
+        let mut writer = csv::WriterBuilder::new()
+            .terminator(csv::Terminator::CRLF)
+            .from_writer(&mut self.lines);
+        // Writing one record into a Vec cannot fail. The writer flushes when it is dropped.
+        let _ = writer.write_record(cells);
     }
 
     fn add_json(&mut self, row: &Row<'_>) {

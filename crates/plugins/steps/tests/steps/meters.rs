@@ -351,10 +351,9 @@ fn a_counter_goes_on_with_the_state_of_version_0_2_0() {
     let saved = "ffff3faa34a1738618640f000000000000000028287a237386180001670028287a2373861800505606f57386180104040001\
         9b76e863a0700080000000000000004f00000000000000040002dd0000010200016e0098f12caf73861800010500d8b66a3f\
         73861800016800010b01032100000000e08c536973861800016e00901b44857386180001020098f12caf738618000105";
-    let byte = |at| u8::from_str_radix(&saved[at..at + 2], 16).unwrap();
-    let saved = (0..saved.len()).step_by(2).map(byte).collect();
+    let saved = data_encoding::HEXLOWER.decode(saved.as_bytes()).unwrap();
     let mut state = MemoryState::default();
-    state.values.insert(b"\"m\"".to_vec(), saved);
+    state.values.insert(b"\"m\"".to_vec(), saved.into());
     let sent = [(BEGIN + 2 * QUARTER, 9_000), (BEGIN + 3 * QUARTER, 10_000)];
     assert_eq!(
         Vec::from_iter(increases(state, sent.into_iter().zip(much_later()), "15m")),

@@ -1,7 +1,5 @@
 //! Connects through an HTTP proxy with `CONNECT` (RFC 9110 §9.3.6).
 
-use std::str;
-
 use data_encoding::BASE64;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
@@ -11,6 +9,8 @@ use crate::keys::Password;
 
 /// The longest response header that is read.
 const LONGEST_HEAD: usize = 16 * 1024;
+/// The most fields in a response header.
+const MAX_FIELDS: usize = 256;
 
 /// An HTTP proxy that forwards connections with `CONNECT` (RFC 9110 §9.3.6).
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,8 +39,7 @@ pub(super) async fn tunnel(
         .write_all(request.as_bytes())
         .await
         .map_err(DialError::ProxyLost)?;
-    let head = head(proxy).await?;
-    match status(&head).ok_or(DialError::ProxyNotHttp)? {
+    match read_status(proxy).await? {
         200..300 => Ok(()),
         407 if credentials.is_some() => Err(DialError::ProxyCredentialsRefused),
         407 => Err(DialError::ProxyCredentialsWanted),
@@ -48,27 +47,34 @@ pub(super) async fn tunnel(
     }
 }
 
-/// Reads up to and including the empty line. All bytes after it belong to the server.
-async fn head(proxy: &mut (impl AsyncRead + Unpin)) -> Result<Vec<u8>, DialError> {
+/// Reads the response header byte by byte, because all bytes after it belong to the server.
+async fn read_status(proxy: &mut (impl AsyncRead + Unpin)) -> Result<u16, DialError> {
     let mut head = Vec::with_capacity(256);
-    while !head.ends_with(b"\r\n\r\n") {
-        if head.len() >= LONGEST_HEAD {
-            return Err(DialError::ProxyNotHttp);
-        }
-        head.push(proxy.read_u8().await.map_err(DialError::ProxyLost)?);
-        if !b"HTTP/1.".starts_with(head.get(..7).unwrap_or(&head)) {
-            return Err(DialError::ProxyNotHttp);
+    while head.len() < LONGEST_HEAD {
+        let byte = proxy.read_u8().await.map_err(DialError::ProxyLost)?;
+        head.push(byte);
+        // The first bytes show another protocol, and only a line end can complete the header.
+        if (head.len() <= "HTTP/1.1".len() || byte == b'\n')
+            && let Some(status) = parse_status(&head)?
+        {
+            return Ok(status);
         }
     }
-    Ok(head)
+    Err(DialError::ProxyNotHttp)
 }
 
-/// The number in `HTTP/1.1 200 Connection established`.
-fn status(head: &[u8]) -> Option<u16> {
-    let line = head.split(|&byte| byte == b'\r').next()?;
-    let mut words = str::from_utf8(line).ok()?.split(' ');
-    words.next().filter(|word| word.starts_with("HTTP/1."))?;
-    words.next()?.parse().ok()
+/// The status of a response; `None` while its header is incomplete.
+fn parse_status(head: &[u8]) -> Result<Option<u16>, DialError> {
+    let mut fields = [httparse::EMPTY_HEADER; MAX_FIELDS];
+    let mut response = httparse::Response::new(&mut fields);
+    let parsed = httparse::ParserConfig::default()
+        .ignore_invalid_headers_in_responses(true)
+        .parse_response(&mut response, head);
+    match parsed {
+        Ok(httparse::Status::Complete(_)) => Ok(response.code),
+        Ok(httparse::Status::Partial) => Ok(None),
+        Err(_) => Err(DialError::ProxyNotHttp),
+    }
 }
 
 #[cfg(test)]
