@@ -41,7 +41,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::MissedTickBehavior;
 use tracing_subscriber::EnvFilter;
 
-use self::screen::{Screen, TerminalInfo};
+use self::screen::Screen;
 use self::stage::{Props, Stage};
 use self::story::{Cue, Pace, Story};
 use self::text::{Style, TextLine};
@@ -101,7 +101,7 @@ async fn perform(args: DemoArgs, folder: &mut TempDir) -> anyhow::Result<ExitCod
     let mut signals = InterruptSignals::listen()?;
     log_to(&folder.path().join("bridge.log"))?;
     let pace = if args.fast { Pace::FAST } else { Pace::NORMAL };
-    let mut screen = Screen::open(TerminalInfo::look());
+    let mut screen = Screen::open();
 
     let props = Props::fetch().await?;
     let text = props.config(&folder.path().join("data"))?;
@@ -163,7 +163,7 @@ async fn tell(
         let cue = story.on_snapshot(&now);
         trend.add(&now);
         if screen.has_panel() {
-            screen.draw(&view::panel(&now, &story, &trend, screen::width()))?;
+            screen.draw(&view::panel(&now, &story, &trend, screen.width()))?;
         } else {
             if frame > 0 && frame.is_multiple_of(FRAMES_PER_LINE) {
                 screen.print(&[view::plain(&now)])?;

@@ -1,66 +1,20 @@
 //! The output of the demo: a panel that is redrawn on a terminal, or else single lines.
 
-use std::fmt::Write as _;
-use std::io::{self, IsTerminal as _, Stdout, Write as _};
+use std::io;
+
+use console::Term;
 
 use super::text::TextLine;
 use super::view::MIN_WIDTH;
 
 /// The panel needs this many rows. On a smaller terminal it would scroll.
-const MIN_ROWS: usize = 24;
-/// The width if it cannot be found out.
-const USUAL_WIDTH: usize = 80;
-
-/// The facts about the terminal and the environment that decide how the demo is shown.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct TerminalInfo {
-    /// Standard output is a terminal.
-    pub(crate) terminal: bool,
-    /// The terminal does not understand escape sequences, or this runs on a build server.
-    pub(crate) plain: bool,
-    /// The user wants no colours: <https://no-color.org>.
-    pub(crate) no_colour: bool,
-    /// Columns and rows.
-    pub(crate) size: Option<(usize, usize)>,
-}
-
-impl TerminalInfo {
-    /// Reads the terminal and the environment.
-    pub(crate) fn look() -> Self {
-        let set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
-        Self {
-            terminal: io::stdout().is_terminal(),
-            plain: set("CI") || std::env::var_os("TERM").is_none_or(|term| term == "dumb"),
-            no_colour: set("NO_COLOR"),
-            size: size(),
-        }
-    }
-
-    fn has_panel(&self) -> bool {
-        let fits = |(columns, rows)| columns >= MIN_WIDTH && rows >= MIN_ROWS;
-        self.terminal && !self.plain && self.size.is_some_and(fits)
-    }
-
-    const fn has_colours(&self) -> bool {
-        self.terminal && !self.plain && !self.no_colour
-    }
-}
-
-/// The columns and rows of the terminal.
-fn size() -> Option<(usize, usize)> {
-    let size = rustix::termios::tcgetwinsize(io::stdout()).ok()?;
-    (size.ws_col > 0).then_some((size.ws_col.into(), size.ws_row.into()))
-}
-
-/// The current number of columns. The user may resize the terminal at any time.
-pub(crate) fn width() -> usize {
-    size().map_or(USUAL_WIDTH, |(columns, _)| columns)
-}
+const MIN_ROWS: u16 = 24;
 
 /// The screen. When it is dropped, it shows the cursor again.
 #[derive(Debug)]
 pub(crate) struct Screen {
-    out: Stdout,
+    /// Has a buffer, so that a panel is written at once and does not flicker.
+    terminal: Term,
     panel: bool,
     colours: bool,
     /// How many lines of the panel are above the cursor.
@@ -68,12 +22,16 @@ pub(crate) struct Screen {
 }
 
 impl Screen {
-    /// A screen with or without a panel and colours, as the surroundings allow.
-    pub(crate) fn open(surroundings: TerminalInfo) -> Self {
+    /// Standard output, with a panel and colours if it can show them.
+    pub(crate) fn open() -> Self {
+        let terminal = Term::buffered_stdout();
+        // A build server may have a terminal, but its log keeps each frame.
+        let is_build_server = std::env::var_os("CI").is_some_and(|value| !value.is_empty());
+        let is_plain = is_build_server || console::is_dumb();
         Self {
-            out: io::stdout(),
-            panel: surroundings.has_panel(),
-            colours: surroundings.has_colours(),
+            panel: !is_plain && terminal.size_checked().is_some_and(fits_panel),
+            colours: !is_plain && terminal.features().colors_supported(),
+            terminal,
             drawn: 0,
         }
     }
@@ -83,52 +41,51 @@ impl Screen {
         self.panel
     }
 
-    /// Prints lines that stay on the screen.
-    pub(crate) fn print(&mut self, lines: &[TextLine]) -> io::Result<()> {
-        let mut text = String::new();
-        for line in lines {
-            text.push_str(&line.render(usize::MAX, self.colours));
-            text.push('\n');
-        }
-        self.drawn = 0;
-        self.out.write_all(text.as_bytes())?;
-        self.out.flush()
+    /// The current number of columns. The user may resize the terminal at any time.
+    pub(crate) fn width(&self) -> usize {
+        let (_, columns) = self.terminal.size();
+        columns.into()
     }
 
-    /// Replaces the panel by a new one, with a single write so that it does not flicker.
+    /// Prints lines that stay on the screen.
+    pub(crate) fn print(&mut self, lines: &[TextLine]) -> io::Result<()> {
+        for line in lines {
+            self.terminal
+                .write_line(&line.render(usize::MAX, self.colours))?;
+        }
+        self.drawn = 0;
+        self.terminal.flush()
+    }
+
+    /// Replaces the panel by a new one.
     pub(crate) fn draw(&mut self, lines: &[TextLine]) -> io::Result<()> {
-        let frame = frame(lines, self.drawn, width(), self.colours);
+        // Leave the last column free, because a full line wraps on some terminals.
+        let width = self.width().saturating_sub(1);
+        self.terminal.hide_cursor()?;
+        self.terminal.move_cursor_up(self.drawn)?;
+        for line in lines {
+            self.terminal.clear_line()?;
+            self.terminal
+                .write_line(&line.render(width, self.colours))?;
+        }
+        self.terminal.clear_to_end_of_screen()?;
         self.drawn = lines.len();
-        self.out.write_all(frame.as_bytes())?;
-        self.out.flush()
+        self.terminal.flush()
     }
 }
 
 impl Drop for Screen {
     fn drop(&mut self) {
         if self.panel {
-            // Show the cursor again. An error cannot be reported here.
-            let _ = self.out.write_all(b"\x1b[?25h");
-            let _ = self.out.flush();
+            // An error cannot be reported here.
+            let _ = self.terminal.show_cursor();
+            let _ = self.terminal.flush();
         }
     }
 }
 
-/// The text that replaces the `drawn` lines above the cursor by `lines`.
-fn frame(lines: &[TextLine], drawn: usize, width: usize, colours: bool) -> String {
-    let mut text = String::from("\x1b[?25l");
-    if drawn > 0 {
-        // Writing to a `String` cannot fail.
-        let _ = write!(text, "\x1b[{drawn}A");
-    }
-    text.push('\r');
-    for line in lines {
-        // Leave the last column free, because a full line wraps on some terminals.
-        text.push_str(&line.render(width.saturating_sub(1), colours));
-        text.push_str("\x1b[K\n");
-    }
-    text.push_str("\x1b[J");
-    text
+fn fits_panel((rows, columns): (u16, u16)) -> bool {
+    rows >= MIN_ROWS && usize::from(columns) >= MIN_WIDTH
 }
 
 #[cfg(test)]
@@ -136,39 +93,30 @@ mod tests {
     use super::*;
     use crate::text::Style;
 
-    const TERMINAL: TerminalInfo = TerminalInfo {
-        terminal: true,
-        plain: false,
-        no_colour: false,
-        size: Some((80, 24)),
-    };
-
     #[test]
-    fn a_panel_needs_a_real_terminal_that_is_large_enough() {
-        let with = |change: fn(&mut TerminalInfo)| {
-            let mut surroundings = TERMINAL;
-            change(&mut surroundings);
-            (surroundings.has_panel(), surroundings.has_colours())
-        };
-        assert_eq!(with(|_| ()), (true, true));
-        assert_eq!(with(|it| it.terminal = false), (false, false));
-        assert_eq!(with(|it| it.plain = true), (false, false));
-        assert_eq!(with(|it| it.no_colour = true), (true, false));
-        assert_eq!(with(|it| it.size = Some((59, 24))), (false, true));
-        assert_eq!(with(|it| it.size = Some((80, 23))), (false, true));
-        assert_eq!(with(|it| it.size = None), (false, true));
+    fn a_panel_needs_a_terminal_that_is_large_enough() {
+        assert!(fits_panel((24, 80)));
+        assert!(!fits_panel((24, 59)));
+        assert!(!fits_panel((23, 80)));
     }
 
     #[test]
     fn a_frame_replaces_the_one_before() {
-        let lines = [
-            TextLine::new().with(Style::Plain, "one"),
-            TextLine::new().with(Style::Plain, "two and more"),
-        ];
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let mut screen = Screen {
+            terminal: Term::read_write_pair(file.reopen().unwrap(), file.reopen().unwrap()),
+            panel: true,
+            colours: false,
+            drawn: 0,
+        };
+        let line = |text| TextLine::new().with(Style::Plain, text);
+        screen.draw(&[line("one"), line("two")]).unwrap();
+        screen.draw(&[line("three")]).unwrap();
+        drop(screen);
         assert_eq!(
-            frame(&lines, 2, 8, false),
-            "\x1b[?25l\x1b[2A\rone\x1b[K\ntwo and\x1b[K\n\x1b[J"
+            std::fs::read_to_string(file.path()).unwrap(),
+            "\x1b[?25l\r\x1b[2Kone\n\r\x1b[2Ktwo\n\r\x1b[0J\
+             \x1b[?25l\x1b[2A\r\x1b[2Kthree\n\r\x1b[0J\x1b[?25h"
         );
-        assert!(!frame(&lines, 0, 8, false).contains("\x1b[0A"));
     }
 }

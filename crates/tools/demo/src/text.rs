@@ -1,7 +1,6 @@
 //! Text for a terminal: lines that consist of styled pieces, cut to a width, with or without
 //! colours.
 
-use std::fmt::Write as _;
 use std::time::Duration;
 
 /// How a piece of text looks.
@@ -17,17 +16,18 @@ pub(crate) enum Style {
 }
 
 impl Style {
-    /// The parameters of the escape sequence "select graphic rendition" (ECMA-48 §8.3.117).
-    const fn sgr(self) -> &'static str {
-        match self {
-            Self::Plain => "0",
-            Self::Strong => "1",
-            Self::Quiet => "2",
-            Self::Good => "32",
-            Self::Waiting => "33",
-            Self::Bad => "1;31",
-            Self::Accent => "36",
-        }
+    fn paint(self, text: &str) -> String {
+        let style = console::Style::new().force_styling(true);
+        let style = match self {
+            Self::Plain => style,
+            Self::Strong => style.bold(),
+            Self::Quiet => style.dim(),
+            Self::Good => style.green(),
+            Self::Waiting => style.yellow(),
+            Self::Bad => style.red().bold(),
+            Self::Accent => style.cyan(),
+        };
+        style.apply_to(text).to_string()
     }
 }
 
@@ -63,9 +63,8 @@ impl TextLine {
         for (style, text) in &self.pieces {
             let text: String = text.chars().take(left).collect();
             left -= text.chars().count();
-            if colours && *style != Style::Plain && !text.trim().is_empty() {
-                // Writing to a `String` cannot fail.
-                let _ = write!(out, "\u{1b}[{}m{text}\u{1b}[0m", style.sgr());
+            if colours && !text.trim().is_empty() {
+                out.push_str(&style.paint(&text));
             } else {
                 out.push_str(&text);
             }
