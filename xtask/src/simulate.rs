@@ -1,5 +1,5 @@
 //! Runs the whole bridge in simulated worlds. A world plays hours of faults in milliseconds, and
-//! its seed replays it.
+//! its seed repeats it.
 
 use anyhow::Result;
 use clap::Args;

@@ -70,7 +70,7 @@ impl Verdict {
             (Self::RefusedForGood, _) | (Self::RefusedByPolicy, DeliveryPath::Live) => {
                 Disposition::DeadLetter
             }
-            (Self::RefusedByPolicy, DeliveryPath::Replay) => Disposition::Defer,
+            (Self::RefusedByPolicy, DeliveryPath::Queue) => Disposition::Defer,
             (Self::RefusedForNow, _) => Disposition::Keep,
         }
     }
@@ -101,8 +101,8 @@ pub struct ReasonCodeRule {
 pub enum DeliveryPath {
     /// The live path: the message has just arrived and is not yet acknowledged to the source.
     Live,
-    /// The replay path: the message came from the queue.
-    Replay,
+    /// The queue path: the message came from the queue.
+    Queue,
 }
 
 /// What happens to a message after its verdict.
@@ -114,7 +114,7 @@ pub enum Disposition {
     DeadLetter,
     /// The message is deferred: the bridge retries it for a limited time.
     Defer,
-    /// On the replay path, the message stays in the queue; on the live path, it is put there.
+    /// On the queue path, the message stays in the queue; on the live path, it is put there.
     Keep,
 }
 
@@ -170,7 +170,7 @@ mod tests {
     #[test]
     fn i04_a_refusal_on_the_live_path_is_dead_lettered_where_it_happens() {
         use Verdict::{Accepted, RefusedByPolicy, RefusedForGood, RefusedForNow};
-        for (verdict, live, replay) in [
+        for (verdict, live, queue) in [
             (Accepted, Disposition::Delivered, Disposition::Delivered),
             (
                 RefusedForGood,
@@ -181,7 +181,7 @@ mod tests {
             (RefusedForNow, Disposition::Keep, Disposition::Keep),
         ] {
             assert_eq!(verdict.disposition(DeliveryPath::Live), live);
-            assert_eq!(verdict.disposition(DeliveryPath::Replay), replay);
+            assert_eq!(verdict.disposition(DeliveryPath::Queue), queue);
         }
     }
 }

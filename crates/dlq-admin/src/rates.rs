@@ -17,7 +17,7 @@ pub(crate) struct BindingCounts {
     /// Messages that its destination has accepted.
     pub(crate) delivered: u64,
     /// The delivered messages that came from the queue.
-    pub(crate) replayed: u64,
+    pub(crate) sent_from_queue: u64,
     /// Messages that became dead letters.
     pub(crate) dead_lettered: u64,
     /// Messages that a policy dropped.
@@ -34,7 +34,7 @@ pub(crate) struct PerSecond {
     pub(crate) incoming: f64,
     pub(crate) received: f64,
     pub(crate) delivered: f64,
-    pub(crate) replayed: f64,
+    pub(crate) sent_from_queue: f64,
     pub(crate) dead_lettered: f64,
     pub(crate) dropped: f64,
 }
@@ -78,7 +78,7 @@ impl RateWindow {
             }),
             received: slope(|counts| counts.received),
             delivered: slope(|counts| counts.delivered),
-            replayed: slope(|counts| counts.replayed),
+            sent_from_queue: slope(|counts| counts.sent_from_queue),
             dead_lettered: slope(|counts| counts.dead_lettered),
             dropped: slope(|counts| counts.dropped),
         })
@@ -96,7 +96,7 @@ fn counts(metrics: &[MetricFamily]) -> Sample {
         let pick: fn(&mut BindingCounts) -> &mut u64 = match family.name() {
             "bridge_received_total" => |counts| &mut counts.received,
             "bridge_delivered_total" => |counts| &mut counts.delivered,
-            "bridge_queue_replayed_total" => |counts| &mut counts.replayed,
+            "bridge_queue_replayed_total" => |counts| &mut counts.sent_from_queue,
             "bridge_queue_dead_lettered_total" => |counts| &mut counts.dead_lettered,
             "bridge_dropped_total" => |counts| &mut counts.dropped,
             "bridge_step_dropped_total" | "bridge_step_merged_total" => {

@@ -97,7 +97,7 @@ fn i24_the_demo_redrives_and_finds_the_refused_messages_and_leaves_nothing_behin
         answer.first().unwrap().starts_with("delivered 20"),
         "{text}"
     );
-    // A refusal on the live path makes a dead letter, and one on the replay path defers (I10). On a
+    // A refusal on the live path makes a dead letter, and one on the queue path defers (I10). On a
     // busy machine, all five messages may be stored before they are sent.
     if text.contains("Refused: 0 dead letters") {
         assert!(text.contains("5 deferred"), "{text}");

@@ -520,7 +520,7 @@ impl From<PerSecond> for MessageRates {
             incoming: rate.incoming,
             received: rate.received,
             delivered: rate.delivered,
-            replayed: rate.replayed,
+            replayed: rate.sent_from_queue,
             dead_lettered: rate.dead_lettered,
             dropped: rate.dropped,
         }
@@ -532,7 +532,7 @@ impl From<BindingCounts> for MessageTotals {
         Self {
             received: counts.received,
             delivered: counts.delivered,
-            replayed: counts.replayed,
+            replayed: counts.sent_from_queue,
             dead_lettered: counts.dead_lettered,
             dropped: counts.dropped,
         }

@@ -285,7 +285,7 @@ pub(crate) fn check(section: &Cursor<'_>, settings: &HttpSettings, roles: Roles)
             "everybody who can reach this network address could send messages",
             "add `token_file`, or accept that with `allow_anonymous: true`",
         ),
-        Some(Exposure::Replayable) => section.key("url").must_choose(
+        Some(Exposure::Repeatable) => section.key("url").must_choose(
             "without TLS, somebody who records a signed request can send it again, also to another path",
             "use https://; if a proxy adds TLS and the network behind it is safe, write `allow_plaintext_credentials: true`",
         ),
@@ -298,7 +298,7 @@ pub(crate) enum Exposure {
     /// They need no login.
     NoLogin,
     /// They can repeat a signed request.
-    Replayable,
+    Repeatable,
 }
 
 /// The exposure of a source, unless the file accepts it. Such a source listens only on loopback.
@@ -311,5 +311,5 @@ pub(crate) fn exposure(settings: &HttpSettings) -> Option<Exposure> {
     if options.signature.is_none() {
         return (!options.allow_anonymous).then_some(Exposure::NoLogin);
     }
-    (tls.is_none() && !settings.allow_plaintext_credentials).then_some(Exposure::Replayable)
+    (tls.is_none() && !settings.allow_plaintext_credentials).then_some(Exposure::Repeatable)
 }

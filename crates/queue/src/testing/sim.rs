@@ -11,11 +11,11 @@ use crate::disk::{DiskFile, FileSystem, LockGuard, OpenMode};
 
 mod file;
 mod random;
-mod replay;
+mod rerun;
 pub(crate) use random::SimRng;
-pub(crate) use replay::DiskOp;
+pub(crate) use rerun::DiskOp;
 #[cfg(test)]
-pub(crate) use replay::{DiskReplay, PowerCutMode};
+pub(crate) use rerun::{DiskRerun, PowerCutMode};
 
 const PAGE: usize = 4096;
 const SECTOR: usize = 512;

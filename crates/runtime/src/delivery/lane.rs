@@ -489,7 +489,7 @@ impl Lane {
         }
     }
 
-    /// Whether messages of the queue wait, or are in flight on the replay path.
+    /// Whether messages of the queue wait, or are in flight on the queue path.
     fn has_queue(&self) -> bool {
         let is_queued = |group| {
             let first = self.entries.first(group);

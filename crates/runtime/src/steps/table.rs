@@ -355,7 +355,7 @@ impl DurableTable {
     }
 
     /// Applies a record that was read from the store.
-    pub(super) fn replay(&mut self, record: &[u8]) -> Result<(), DecodeError> {
+    pub(super) fn apply_record(&mut self, record: &[u8]) -> Result<(), DecodeError> {
         let mut reader = ByteReader::new(record);
         if reader.u8()? > VERSION {
             return Err(DecodeError("the state is from a newer version"));
@@ -474,7 +474,7 @@ mod tests {
         log.extend(table.take_records(false));
         let mut read = DurableTable::new(Arc::default());
         for record in &log {
-            read.replay(record).unwrap();
+            read.apply_record(record).unwrap();
         }
         assert_eq!(expired_after(&mut read, 39), "");
         assert_eq!(expired_after(&mut read, 26), "a");
@@ -492,8 +492,8 @@ mod tests {
             save(&mut table, "a", &value, None);
             let record = table.take_records(false).concat();
             assert!(first == 0 || record.len() < 150, "{} bytes", record.len());
-            read.replay(&record)
-                .and_then(|()| read.replay(&record))
+            read.apply_record(&record)
+                .and_then(|()| read.apply_record(&record))
                 .unwrap();
             assert_eq!(read.get(b"a"), table.get(b"a"));
         }
@@ -521,7 +521,7 @@ mod tests {
             log.extend(table.take_records(round % 25 == 0));
             let mut read = DurableTable::new(Arc::default());
             for record in &log {
-                read.replay(record).unwrap();
+                read.apply_record(record).unwrap();
             }
             assert!(read.bytes() == table.bytes() && !read.has_changes());
             assert!((0..=round.into()).all(|digest| read.has_seen(b"step", digest)));

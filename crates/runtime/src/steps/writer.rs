@@ -114,14 +114,14 @@ impl StateWriter {
             for entry in page {
                 log.records.push(entry.seq);
                 log.bytes += RECORD_OVERHEAD + entry.size();
-                let replayed = match entry.message {
+                let applied = match entry.message {
                     Ok(stored) => table
-                        .replay(&stored.message.payload)
+                        .apply_record(&stored.message.payload)
                         .map_err(|it| it.to_string()),
                     Err(error) if error.is_transient() => return Err(error),
                     Err(error) => Err(error.to_string()),
                 };
-                if let Err(error) = replayed {
+                if let Err(error) = applied {
                     error!(
                         event = "step_state_damaged",
                         route = %self.state.queue.route,

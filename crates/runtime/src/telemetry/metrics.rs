@@ -40,7 +40,7 @@ pub(crate) struct RuntimeMetrics {
     delivered: IntCounterVec,
     publish: IntCounterVec,
     unanswered: IntCounterVec,
-    replayed: IntCounterVec,
+    sent_from_queue: IntCounterVec,
     dead_lettered: IntCounterVec,
     dead_letter_overflow: IntCounterVec,
     deferred: IntCounterVec,
@@ -153,7 +153,7 @@ impl RuntimeMetrics {
                  sent again, and may arrive twice.",
                 &BINDING,
             )?,
-            replayed: counter(
+            sent_from_queue: counter(
                 "queue_replayed_total",
                 "Messages from the queue that the destination accepted.",
                 &BINDING,
@@ -349,7 +349,7 @@ impl RuntimeMetrics {
             &self.delivered,
             &self.publish,
             &self.unanswered,
-            &self.replayed,
+            &self.sent_from_queue,
             &self.dead_lettered,
             &self.dead_letter_overflow,
             &self.deferred,
@@ -395,7 +395,7 @@ impl RuntimeMetrics {
         let of_lanes = [
             &self.received,
             &self.delivered,
-            &self.replayed,
+            &self.sent_from_queue,
             &self.dead_lettered,
             &self.dropped,
         ];
@@ -516,7 +516,7 @@ impl RuntimeMetrics {
             step_failed: outcome("step_failed"),
             live_dropped: outcome("dropped"),
             unanswered: self.unanswered.with_label_values(&labels),
-            replayed: self.replayed.with_label_values(&labels),
+            sent_from_queue: self.sent_from_queue.with_label_values(&labels),
             deferred: self.deferred.with_label_values(&labels),
             deferred_recovered: self.deferred_recovered.with_label_values(&labels),
             deferred_overflow: self.deferred_overflow.with_label_values(&labels),
@@ -552,7 +552,7 @@ pub(crate) struct BindingMetrics {
     pub(crate) step_failed: IntCounter,
     live_dropped: IntCounter,
     pub(crate) unanswered: IntCounter,
-    pub(crate) replayed: IntCounter,
+    pub(crate) sent_from_queue: IntCounter,
     pub(crate) deferred: IntCounter,
     pub(crate) deferred_recovered: IntCounter,
     pub(crate) deferred_overflow: IntCounter,

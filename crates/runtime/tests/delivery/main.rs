@@ -23,7 +23,7 @@ mod newest;
 mod poison;
 mod poison_isolation;
 mod qos_0;
-mod replay;
+mod queue_path;
 mod retained;
 mod schedule;
 mod slow_lines;

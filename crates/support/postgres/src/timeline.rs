@@ -20,7 +20,7 @@ use crate::error::ConnectError;
 const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 /// Returns a [`Timeline`] as two texts. Every user may run it. A standby knows its timeline only
-/// from what it has replayed.
+/// from the log that it has applied.
 pub(crate) const QUERY: &str = "\
     SELECT (pg_control_system()).system_identifier, \
            CASE WHEN pg_is_in_recovery() \

@@ -4,7 +4,7 @@
 //! `rand` and the hash maps of the standard library ask the C library for random numbers, and
 //! `std::time::Instant` asks it for the time. The two functions here replace those of the C library
 //! in the whole program. In the thread of a world they use the seed, and in every other thread they
-//! ask the kernel. So a seed can be replayed exactly.
+//! ask the kernel. So a seed can be repeated exactly.
 #![allow(
     unsafe_code,
     reason = "the two functions have the signatures of the C library"

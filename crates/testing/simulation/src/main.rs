@@ -85,7 +85,7 @@ fn run(args: &Args) -> Result<ExitCode, String> {
 }
 
 /// Runs one world. The process must not have run another world before: some counters in libraries
-/// last as long as the process, so a second world would not be replayed exactly.
+/// last as long as the process, so a second world would not be repeated exactly.
 fn one(plan: Plan, show: Show) -> ExitCode {
     if show == Show::Log {
         tracing_subscriber::fmt()

@@ -122,7 +122,7 @@ pub(crate) fn run(first: u64, lasts: Duration) -> ExitCode {
     }
     if !sum.failures.is_empty() {
         println!(
-            "replay a world with: cargo xtask simulate {FAILED_WORLDS}/SEED.yaml\n\
+            "repeat a world with: cargo xtask simulate {FAILED_WORLDS}/SEED.yaml\n\
              correct each failure, or list it as a known one: docs/src/testing.md#scenarios"
         );
     }

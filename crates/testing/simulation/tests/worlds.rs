@@ -221,7 +221,7 @@ fn i31_no_bottleneck_costs_a_message() {
 }
 
 #[test]
-fn a_seed_and_its_scenario_replay_to_the_last_event() {
+fn a_seed_and_its_scenario_agree_to_the_last_event() {
     let events = |argument: &str| world(argument, "events");
     let mut different = BTreeSet::new();
     for seed in [0, CHANGING + 4, BATCHING + 1, STEPPING + 1, GROUPING + 1] {

@@ -3,7 +3,7 @@
 use bridge_core::{DeliveryStore, Move, MoveResult};
 
 use super::*;
-use crate::testing::sim::{DiskReplay, PowerCutMode};
+use crate::testing::sim::{DiskRerun, PowerCutMode};
 
 /// Stores messages until the disk is full. Returns the stored ones.
 fn fill(disk: &SimDisk, journal: &Journal, room: u64) -> Vec<(u64, Seq)> {
@@ -107,11 +107,11 @@ fn i14_a_disk_that_one_segment_fills_drains_too() {
     drop(journal);
 
     // Wherever the power fails during this, settled messages do not come back.
-    let mut replay = DiskReplay::default();
+    let mut rerun = DiskRerun::default();
     let operations = disk.recording();
     assert!(operations.len() > settled);
     for (number, operation) in operations.iter().enumerate() {
-        replay.perform(operation);
+        rerun.perform(operation);
         if number + 1 < settled {
             continue;
         }
@@ -120,7 +120,7 @@ fn i14_a_disk_that_one_segment_fills_drains_too() {
             PowerCutMode::Everything,
             PowerCutMode::Torn(number as u64),
         ] {
-            let (journal, report) = open(&replay.after(cut));
+            let (journal, report) = open(&rerun.after(cut));
             let what = format!("operation {number}, {cut:?}");
             assert_eq!(report.lost_records(), 0, "{what}");
             let queue = numbers(&journal, 0, View::Queue);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::random::{BINDINGS, Model, Places, VIEWS};
 use super::*;
 use crate::disk::{FileSystem, FolderLayout};
-use crate::testing::sim::{DiskOp, DiskReplay, PowerCutMode, SimRng};
+use crate::testing::sim::{DiskOp, DiskRerun, PowerCutMode, SimRng};
 use crate::{JournalSnapshot, LockHolder};
 
 type At = (usize, u64);
@@ -161,11 +161,11 @@ fn sweep(runs: u64, scrubs: bool) {
     let mut points = 0;
     for seed in 0..runs {
         let (operations, moments) = run(seed, scrubs);
-        let mut replay = DiskReplay::default();
+        let mut rerun = DiskRerun::default();
         // Many operations do not change the result of a power cut, so reuse the last one.
         let mut latest: [Option<(Files, Found)>; 3] = Default::default();
         for (number, operation) in operations.iter().enumerate() {
-            replay.perform(operation);
+            rerun.perform(operation);
             let done = number + 1;
             let next = moments.partition_point(|moment| moment.operations <= done);
             let before = &moments[next - 1];
@@ -176,7 +176,7 @@ fn sweep(runs: u64, scrubs: bool) {
                 .enumerate()
             {
                 let what = format!("seed {seed}, operation {done}, {cut:?}");
-                let disk = replay.after(cut);
+                let disk = rerun.after(cut);
                 let files = disk.files();
                 let same = latest[kind].take().filter(|(before, _)| *before == files);
                 let (files, found) = same.unwrap_or_else(|| (files, found(&disk, &what)));

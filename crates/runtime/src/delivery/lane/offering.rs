@@ -481,7 +481,7 @@ impl Lane {
         let path = if entry.is_live() {
             DeliveryPath::Live
         } else {
-            DeliveryPath::Replay
+            DeliveryPath::Queue
         };
         let offer = Offer {
             was_parked: scheduled.is_some(),

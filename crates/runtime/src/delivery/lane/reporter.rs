@@ -35,7 +35,7 @@ pub(crate) enum LanePhase {
     /// The destination accepts no messages for now. New messages are queued.
     Overloaded,
     /// The binding sends messages from the queue.
-    Replaying,
+    SendingQueue,
     /// The queue is empty. New messages are sent as soon as they arrive.
     Live,
     /// The binding stops sending, and waits for the answers to messages that it has sent.
@@ -52,7 +52,7 @@ impl LanePhase {
         match self {
             Self::LinkDown => "link_down",
             Self::Overloaded => "overloaded",
-            Self::Replaying => "replaying",
+            Self::SendingQueue => "replaying",
             Self::Live => "live",
             Self::Recalling => "recalling",
             Self::Blocked => "blocked",
@@ -62,7 +62,7 @@ impl LanePhase {
 
     /// Whether messages of the queue are being sent.
     pub(crate) const fn sends(self) -> bool {
-        matches!(self, Self::Replaying | Self::Live)
+        matches!(self, Self::SendingQueue | Self::Live)
     }
 }
 
@@ -299,7 +299,7 @@ impl Reporter {
         metrics.delivered(times.age, times.queued);
         match entry.origin {
             EntryOrigin::Source => metrics.published.inc(),
-            EntryOrigin::Operator | EntryOrigin::Queue => metrics.replayed.inc(),
+            EntryOrigin::Operator | EntryOrigin::Queue => metrics.sent_from_queue.inc(),
             EntryOrigin::Deferred => metrics.deferred_recovered.inc(),
         }
         self.record_at(entry, outcome, None, times);
@@ -773,7 +773,7 @@ impl Reporter {
 
     /// Messages wait in the queue although the binding sends.
     pub(super) fn slow(&mut self, now: Duration) {
-        self.phase = LanePhase::Replaying;
+        self.phase = LanePhase::SendingQueue;
         self.has_waited |= now >= self.quiet_until;
     }
 

@@ -112,7 +112,7 @@ impl Lane {
             LinkState::Up { .. } if self.hold().is_some() => return LanePhase::Blocked,
             LinkState::Up { .. } if self.head.is_blocked(self.now()) => LanePhase::Blocked,
             LinkState::Up { .. } => {
-                let replays = !self.config.sends_unstored()
+                let sends_queue = !self.config.sends_unstored()
                     || self.has_queue()
                     || self.is_slow()
                     || self.deferrals.pending() > 0
@@ -121,8 +121,8 @@ impl Lane {
                         .entries
                         .first(EntryGroup::Writing)
                         .is_some_and(|(_, entry)| entry.is_unsent());
-                return if replays {
-                    LanePhase::Replaying
+                return if sends_queue {
+                    LanePhase::SendingQueue
                 } else {
                     LanePhase::Live
                 };
@@ -271,7 +271,7 @@ impl Lane {
                     .is_some_and(|held| held.next_attempt.since(held.since) < SLOW_AFTER / 2) => {}
             // A broker that refuses by closing ends the connection often, so this is not logged.
             LanePhase::LinkDown if !is_slow && self.blame.is_probing() => {}
-            LanePhase::Replaying if is_slow => self.reporter.slow(now),
+            LanePhase::SendingQueue if is_slow => self.reporter.slow(now),
             phase => self.reporter.phase(phase, now),
         }
     }

@@ -215,7 +215,7 @@ impl LaneHarness {
             DeliveryState::InFlight(offer) if offer.path == bridge_core::DeliveryPath::Live => {
                 "live"
             }
-            DeliveryState::InFlight(_) => "replayed",
+            DeliveryState::InFlight(_) => "sent from the queue",
             DeliveryState::Retained => "retained",
             DeliveryState::Done => "done",
             DeliveryState::GivenUp { .. } => "given up",
@@ -391,20 +391,28 @@ fn every_event_causes_the_expected_transition_in_every_state() {
         ("stored, live", &["accepted"], "gone"),
         ("stored, live", &REFUSED, "stored, given up"),
         ("stored, live", &NO_VERDICT, "stored, waiting"),
-        ("stored, replayed", &["accepted"], "gone"),
+        ("stored, sent from the queue", &["accepted"], "gone"),
         (
-            "stored, replayed",
+            "stored, sent from the queue",
             &["refused for good"],
             "stored, given up",
         ),
-        ("stored, replayed", &["refused by policy"], "deferred"),
-        ("stored, replayed", &NO_VERDICT, "stored, waiting"),
+        (
+            "stored, sent from the queue",
+            &["refused by policy"],
+            "deferred",
+        ),
+        (
+            "stored, sent from the queue",
+            &NO_VERDICT,
+            "stored, waiting",
+        ),
         ("stored, given up", &["stored"], "gone"),
         ("deferred", &[], ""),
         ("memory, live", &["failed"], "memory, parked"),
         ("writing, live", &["failed"], "writing, parked"),
         ("stored, live", &["failed"], "stored, parked"),
-        ("stored, replayed", &["failed"], "stored, parked"),
+        ("stored, sent from the queue", &["failed"], "stored, parked"),
     ];
     for (state, ..) in changes {
         for event in EVENTS {
@@ -454,7 +462,7 @@ fn in_state(state: &str) -> (LaneHarness, EntryHandle) {
         "writing, given up" => &["offer", "write", "refused for good"],
         "stored, waiting" => &["write", "stored"],
         "stored, live" => &["offer", "write", "stored"],
-        "stored, replayed" => &["write", "stored", "offer"],
+        "stored, sent from the queue" => &["write", "stored", "offer"],
         "stored, given up" => &["write", "stored", "offer", "refused for good", "write"],
         _ => &["write", "stored", "offer", "refused by policy"],
     };
@@ -923,7 +931,7 @@ fn i31_a_destination_that_hangs_is_not_live_and_a_stop_does_not_wait_for_it() {
     let (mut table, _) = in_state("stored, live");
     assert_eq!(table.lane.phase(), LanePhase::Live);
     table.lane.advance_time(at(4), ClockJumps::default);
-    assert_eq!(table.lane.phase(), LanePhase::Replaying);
+    assert_eq!(table.lane.phase(), LanePhase::SendingQueue);
     table.lane.lifecycle().stop(at(4).monotonic);
     assert!(table.lane.has_ended());
 }

@@ -124,7 +124,7 @@ impl Judge<'_> {
         }
     }
 
-    /// I10: after a suspected refusal, or 0x87 on the replay path, only a refusal after the window
+    /// I10: after a suspected refusal, or 0x87 on the queue path, only a refusal after the window
     /// makes a dead letter.
     fn had_its_second_chance(
         &self,
@@ -136,7 +136,7 @@ impl Judge<'_> {
             Reason::SuspectedRefusal | Reason::SuspectedTooLarge => true,
             Reason::Broker(code) if code.get() == NOT_AUTHORIZED => {
                 let last = history.offers.last();
-                last.is_none_or(|offer| self.is_replayed(history, offer))
+                last.is_none_or(|offer| self.is_from_queue(history, offer))
             }
             _ => false,
         };
@@ -258,7 +258,7 @@ impl Judge<'_> {
                 && later.sent_once.is_some()
                 && later.accepted().is_some_and(|offer| {
                     offer.at < history.accepted().unwrap_or(last).at
-                        && self.is_replayed(later, offer)
+                        && self.is_from_queue(later, offer)
                 })
         };
         let adopts = self.plan.shared && self.plan.has(Trouble::ends_the_process);
@@ -358,8 +358,8 @@ impl Judge<'_> {
         offer.code().filter(|_| lasted && !is_ignored)
     }
 
-    /// Whether an offer was certainly on the replay path: the message was stored before.
-    fn is_replayed(&self, history: &MessageHistory<'_>, offer: &Arrival) -> bool {
+    /// Whether an offer was certainly on the queue path: the message was stored before.
+    fn is_from_queue(&self, history: &MessageHistory<'_>, offer: &Arrival) -> bool {
         let made_after = if self.may_delay_offers() {
             offer.connected
         } else {

@@ -26,9 +26,9 @@ pub(crate) enum PowerCutMode {
 
 /// A disk on which recorded operations are repeated.
 #[derive(Debug, Default)]
-pub(crate) struct DiskReplay(SimDiskState);
+pub(crate) struct DiskRerun(SimDiskState);
 
-impl DiskReplay {
+impl DiskRerun {
     /// Repeats one operation.
     pub(crate) fn perform(&mut self, op: &DiskOp) {
         let sim = &mut self.0;
