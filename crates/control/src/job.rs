@@ -1,7 +1,7 @@
 //! Jobs: work on any number of messages that reports its progress, and can be cancelled. A job redrives, resends,
 //! deletes or exports.
 //!
-//! A redrive leaves room for live traffic. It handles only dead letters that existed when it began, so a message that is refused again
+//! A redrive leaves room for new traffic. It handles only dead letters that existed when it began, so a message that is refused again
 //! is not redriven again. The bindings take turns. Each begins with its oldest entry, and none
 //! holds up another. The job keeps only a few numbers of each binding in memory, moves a few
 //! entries at a time, and after each turn rests as long as the turn has taken.

@@ -33,7 +33,7 @@ pub struct SegmentInfo {
     /// The length in bytes.
     pub bytes: u64,
     /// About how many of its bytes are still needed.
-    pub live_bytes: u64,
+    pub needed_bytes: u64,
 }
 
 /// The messages of one binding.

@@ -191,7 +191,7 @@ impl Journal {
         JournalStats {
             segments: segments.iter().len() as u64,
             bytes: segments.iter().map(|segment| segment.bytes).sum(),
-            live_bytes: segments.iter().map(SegmentState::live_bytes).sum(),
+            needed_bytes: segments.iter().map(SegmentState::needed_bytes).sum(),
             ..guard.stats
         }
     }
@@ -457,7 +457,7 @@ impl RetainedStore for Journal {
         let mut state = self.shared.lock();
         let usage = Self::usage_of(&mut state, binding);
         // Only a stored message can be redriven later, or be given to this binding with the queue of
-        // another one. So without an archive, live traffic alone writes nothing.
+        // another one. So without an archive, the live path alone writes nothing.
         if usage.queue.entries + usage.deferred.entries + usage.dead_letters.entries > 0
             || state.index.has_entries()
             || self.shared.options.keeps_retained_times

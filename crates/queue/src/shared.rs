@@ -130,7 +130,7 @@ pub struct JournalStats {
     /// The total length of these files.
     pub bytes: u64,
     /// The bytes that are still needed.
-    pub live_bytes: u64,
+    pub needed_bytes: u64,
     /// The bytes written since the journal was opened.
     pub written_bytes: u64,
     /// The number of syncs since the journal was opened.

@@ -252,17 +252,17 @@ impl BrokerProbe<'_> {
             && self.said.wildcards_available;
         let most = self.config.limits.max_filters.unwrap_or(usize::MAX);
         let mut client = ProbeClient::new(self.test_config());
-        for live in granted.iter().filter(|_| can_fetch) {
-            let skipped = self.usage.wanted.skipped.get(&live.filter).copied();
-            let spellings = respelled(&live.filter).unwrap_or_default();
-            if live.filter.share_group().is_some()
+        for regular in granted.iter().filter(|_| can_fetch) {
+            let skipped = self.usage.wanted.skipped.get(&regular.filter).copied();
+            let spellings = respelled(&regular.filter).unwrap_or_default();
+            if regular.filter.share_group().is_some()
                 || skipped == Some(SkippedBy::All)
                 || granted.len() + spellings.len() > most
             {
                 continue;
             }
             for filter in spellings {
-                let (qos, no_local) = (QoS::AtMostOnce, live.no_local);
+                let (qos, no_local) = (QoS::AtMostOnce, regular.no_local);
                 let asked = Subscription {
                     filter,
                     qos,
@@ -270,7 +270,7 @@ impl BrokerProbe<'_> {
                 };
                 if let Err(why) = client.subscribe(&asked).await {
                     let finding =
-                        findings::denied_fetch(&live.filter, &asked.filter, &why, skipped);
+                        findings::denied_fetch(&regular.filter, &asked.filter, &why, skipped);
                     self.report.findings.push(finding);
                     if matches!(why, RequestError::Unanswered) {
                         return client.disconnect().await;

@@ -45,7 +45,7 @@ impl Drop for ConnectedGuard {
 
 macro_rules! counters {
     ($($name:ident),+ $(,)?) => {
-        /// The live counters behind [`SessionStats`].
+        /// The running counters behind [`SessionStats`].
         #[derive(Debug, Default)]
         pub(crate) struct Counters {
             /// The number of open connections. It can be more than one for a moment, if a new
@@ -56,7 +56,7 @@ macro_rules! counters {
             pub(crate) sent_bytes: Counter,
             pub(crate) received_bytes: Counter,
             /// The received messages, without the retained ones that a subscription has caused.
-            pub(crate) received_live: Counter,
+            pub(crate) received_published: Counter,
             $(pub(crate) $name: Counter,)+
         }
 

@@ -96,7 +96,7 @@ pub const GATE: &[Requirement] = &[
         why: "it refuses subscriptions. The Mosquitto of conda-forge lacks it",
         origin: Origin::Machine(|| mosquitto_security_plugin().is_some()),
         only_for: Some(
-            "test(i27_a_denied_filter_is_named) | test(to_mosquitto_carries_all_but) | test(/^brokers::.*:mosquitto_by/) | test(where_replays_look_live) | test(a_status_topic_that_the_broker_refuses)",
+            "test(i27_a_denied_filter_is_named) | test(to_mosquitto_carries_all_but) | test(/^brokers::.*:mosquitto_by/) | test(where_replays_look_published) | test(a_status_topic_that_the_broker_refuses)",
         ),
     },
     Requirement {

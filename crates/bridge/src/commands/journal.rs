@@ -43,24 +43,24 @@ pub(super) fn run(JournalCommand::Verify(args): &JournalCommand) -> anyhow::Resu
 fn render_segments(out: &mut Text, inspection: &Inspection, paint: ColorMode) {
     heading(out, paint, "segments");
     let mut rows = Vec::new();
-    let (mut bytes, mut live) = (0, 0);
+    let (mut bytes, mut needed) = (0, 0);
     for segment in &inspection.segments {
         bytes += segment.bytes;
-        live += segment.live_bytes;
+        needed += segment.needed_bytes;
         rows.push([
             file_name(&segment.file),
             segment.first_seq.to_string(),
             format::size(segment.bytes),
-            format::size(segment.live_bytes),
-            format::size(segment.bytes - segment.live_bytes),
+            format::size(segment.needed_bytes),
+            format::size(segment.bytes - segment.needed_bytes),
         ]);
     }
     rows.push([
         format!("{} in all", inspection.segments.len()),
         String::new(),
         format::size(bytes),
-        format::size(live),
-        format::size(bytes - live),
+        format::size(needed),
+        format::size(bytes - needed),
     ]);
     let columns = [
         Column::Left("file"),
@@ -173,8 +173,8 @@ fn to_json(snapshot: &JournalSnapshot, inspection: &Inspection) -> Value {
                 "file": segment.file.display().to_string(),
                 "first_record": segment.first_seq,
                 "bytes": segment.bytes,
-                "live_bytes": segment.live_bytes,
-                "dead_bytes": segment.bytes - segment.live_bytes,
+                "live_bytes": segment.needed_bytes,
+                "dead_bytes": segment.bytes - segment.needed_bytes,
             })
         })
         .collect();

@@ -50,7 +50,7 @@ pub struct SingleTrial {
 }
 
 impl Control {
-    /// For each original, the previews of the bindings that take it and match `filter`. The live steps do
+    /// For each original, the previews of the bindings that take it and match `filter`. The running steps do
     /// not notice this.
     ///
     /// # Errors

@@ -192,7 +192,7 @@ impl RedriveWorker {
             let began = Instant::now();
             let wait = self.run_turn(progress).await?;
             let ended = Instant::now();
-            // If there is live traffic, rest as long as the turn has taken.
+            // If there is new traffic, rest as long as the turn has taken.
             if self.shared.runtime.is_delivering {
                 self.pause((ended - began).min(MAX_PAUSE)).await;
             }

@@ -221,7 +221,7 @@ fn say(what: &str, times: &[Duration]) {
     );
 }
 
-/// Measures how a job with 100,000 dead letters affects live messages.
+/// Measures how a job with 100,000 dead letters affects new messages.
 async fn beside_a_job(start: impl FnOnce(&Control) -> Result<JobStatus, ControlError>) {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .data(Disk::real())
@@ -257,13 +257,13 @@ async fn beside_a_job(start: impl FnOnce(&Control) -> Result<JobStatus, ControlE
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long suite: it measures a latency beside a job of 100,000 entries"]
-async fn a_job_of_100_000_redrives_leaves_live_traffic_its_latency() {
+async fn a_job_of_100_000_redrives_leaves_new_traffic_its_latency() {
     beside_a_job(|control| control.start_job(DeadLetterFilter::default())).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long suite: it measures a latency beside a job of 100,000 entries"]
-async fn a_job_of_100_000_deletes_leaves_live_traffic_its_latency() {
+async fn a_job_of_100_000_deletes_leaves_new_traffic_its_latency() {
     let deletion = Deletion {
         filter: MessageFilter {
             state: Some(MessageState::DeadLetter),

@@ -20,8 +20,8 @@ use crate::jq::{Program, type_name};
 use crate::key::{StateKey, compile};
 use crate::{guard, json};
 
-/// A reading is live if it arrives within a minute of its own time.
-const LIVE_NANOS: i128 = 60_000_000_000;
+/// A reading is fresh if it arrives within a minute of its own time.
+const FRESH_NANOS: i128 = 60_000_000_000;
 /// How much the interval of a device may vary.
 const JITTER_NANOS: i128 = 5_000_000_000;
 const UNKNOWN_FORMAT: Failure =
@@ -205,9 +205,9 @@ fn choose(
     history: Option<[i128; 3]>,
 ) -> i128 {
     let (shift, is_possible) = (later - earlier, later <= latest_plausible);
-    let is_live = |time: i128, arrival: i128| (time - arrival).abs() <= LIVE_NANOS;
+    let is_fresh = |time: i128, arrival: i128| (time - arrival).abs() <= FRESH_NANOS;
     let is_later = match history {
-        Some([last, _, arrived]) if is_live(last, arrived) && is_live(later, arrival) => true,
+        Some([last, _, arrived]) if is_fresh(last, arrived) && is_fresh(later, arrival) => true,
         // A device that reports once an hour sends the same local time twice.
         Some([last, before, _]) if (last - earlier).abs() <= JITTER_NANOS => {
             last - before >= shift - JITTER_NANOS
@@ -215,7 +215,7 @@ fn choose(
         // The local time has gone back, and its later meaning matches the device's reporting
         // interval.
         Some([last, before, _])
-            if earlier < last && ((later - last) - (last - before)).abs() <= LIVE_NANOS =>
+            if earlier < last && ((later - last) - (last - before)).abs() <= FRESH_NANOS =>
         {
             true
         }

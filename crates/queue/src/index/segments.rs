@@ -24,7 +24,7 @@ pub(crate) struct SegmentState {
     /// The number of entries whose message is in this segment.
     entries: u32,
     /// The length of the frames with these messages. A frame counts once for each entry.
-    live_bytes: u64,
+    needed_bytes: u64,
     /// The number of deferred messages and dead letters whose refusal details are in a separate
     /// frame of this segment.
     infos: u32,
@@ -38,13 +38,13 @@ pub(crate) struct SegmentState {
 
 impl SegmentState {
     /// About how many bytes are still needed.
-    pub(crate) fn live_bytes(&self) -> u64 {
-        self.live_bytes.min(self.bytes)
+    pub(crate) fn needed_bytes(&self) -> u64 {
+        self.needed_bytes.min(self.bytes)
     }
 
     /// About how many bytes a copy of this segment would write.
     fn copy_bytes(&self) -> u64 {
-        self.live_bytes() + self.copied_tombstones * u64::from(!self.targets.is_empty())
+        self.needed_bytes() + self.copied_tombstones * u64::from(!self.targets.is_empty())
     }
 
     /// The bytes that copying may free; the header is not one of them.
@@ -80,20 +80,20 @@ struct SegmentTotals {
     /// The number of segments that are not needed any more.
     dead: usize,
     frame_bytes: u64,
-    live_bytes: u64,
+    needed_bytes: u64,
 }
 
 impl SegmentTotals {
     fn add(&mut self, segment: &SegmentState) {
         self.dead += usize::from(segment.is_dead());
         self.frame_bytes += segment.frame_bytes();
-        self.live_bytes += segment.live_bytes();
+        self.needed_bytes += segment.needed_bytes();
     }
 
     fn subtract(&mut self, segment: &SegmentState) {
         self.dead -= usize::from(segment.is_dead());
         self.frame_bytes -= segment.frame_bytes();
-        self.live_bytes -= segment.live_bytes();
+        self.needed_bytes -= segment.needed_bytes();
     }
 }
 
@@ -125,7 +125,7 @@ impl SegmentTable {
             last_seq: None,
             bytes,
             entries: 0,
-            live_bytes: 0,
+            needed_bytes: 0,
             infos: 0,
             targets: BTreeSet::new(),
             copied_tombstones: 0,
@@ -198,14 +198,14 @@ impl SegmentTable {
     pub(crate) fn add_entry(&mut self, location: FrameLocation) {
         self.change(location.segment, |segment| {
             segment.entries += 1;
-            segment.live_bytes += u64::from(location.len);
+            segment.needed_bytes += u64::from(location.len);
         });
     }
 
     pub(crate) fn remove_entry(&mut self, location: FrameLocation) {
         self.change(location.segment, |segment| {
             segment.entries = segment.entries.saturating_sub(1);
-            segment.live_bytes = segment.live_bytes.saturating_sub(u64::from(location.len));
+            segment.needed_bytes = segment.needed_bytes.saturating_sub(u64::from(location.len));
         });
     }
 
@@ -213,14 +213,14 @@ impl SegmentTable {
     pub(crate) fn add_info(&mut self, location: FrameLocation) {
         self.change(location.segment, |segment| {
             segment.infos += 1;
-            segment.live_bytes += u64::from(location.len);
+            segment.needed_bytes += u64::from(location.len);
         });
     }
 
     pub(crate) fn remove_info(&mut self, location: FrameLocation) {
         self.change(location.segment, |segment| {
             segment.infos = segment.infos.saturating_sub(1);
-            segment.live_bytes = segment.live_bytes.saturating_sub(u64::from(location.len));
+            segment.needed_bytes = segment.needed_bytes.saturating_sub(u64::from(location.len));
         });
     }
 
@@ -304,7 +304,7 @@ impl SegmentTable {
     /// The bytes of the closed segments that are not needed.
     pub(crate) const fn unneeded_bytes(&self) -> u64 {
         let closed = self.closed;
-        closed.frame_bytes.saturating_sub(closed.live_bytes)
+        closed.frame_bytes.saturating_sub(closed.needed_bytes)
     }
 
     /// The segment to copy forward first. Returns one if more bytes are unneeded than needed, and
@@ -318,7 +318,7 @@ impl SegmentTable {
     ) -> Option<&SegmentState> {
         let eighths = match self.unneeded_bytes() {
             unneeded if unneeded > most => 7,
-            unneeded if unneeded > self.closed.live_bytes.max(slack) => 4,
+            unneeded if unneeded > self.closed.needed_bytes.max(slack) => 4,
             _ => return None,
         };
         let candidates = self.closed().iter().filter(|segment| !but(segment.id));

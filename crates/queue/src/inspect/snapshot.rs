@@ -127,7 +127,7 @@ impl JournalSnapshot {
             file: self.layout.segment(segment.first_seq),
             first_seq: segment.first_seq,
             bytes: segment.bytes,
-            live_bytes: segment.live_bytes(),
+            needed_bytes: segment.needed_bytes(),
         });
         let mut fetcher = self.fetcher.fork();
         let mut bindings: Vec<BindingInfo> = index

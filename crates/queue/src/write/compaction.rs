@@ -101,7 +101,7 @@ struct SegmentCopy {
 }
 
 /// A binding that still has the message that is copied.
-struct LiveEntry {
+struct RemainingEntry {
     slot: SlotId,
     placement: Placement,
 }
@@ -451,7 +451,7 @@ impl JournalWriter {
         };
         let mut alive = Vec::new();
         for name in names {
-            match self.live_placement(location, seq, name) {
+            match self.remaining_placement(location, seq, name) {
                 Ok(place) => alive.extend(place.map(|place| (*name, place))),
                 // The refusal details cannot be read, so leave the entry in its segment.
                 Err(()) => return,
@@ -474,7 +474,7 @@ impl JournalWriter {
             location: at,
             size,
         };
-        for (_, LiveEntry { slot, placement }) in alive {
+        for (_, RemainingEntry { slot, placement }) in alive {
             draft.effects.push(IndexChange::Copied {
                 slot,
                 entry,
@@ -484,12 +484,12 @@ impl JournalWriter {
     }
 
     /// The current placement of the entry, if its message is at this location.
-    fn live_placement(
+    fn remaining_placement(
         &mut self,
         location: FrameLocation,
         seq: u64,
         name: &str,
-    ) -> Result<Option<LiveEntry>, ()> {
+    ) -> Result<Option<RemainingEntry>, ()> {
         let state = self.shared.lock();
         let found = state.index.slot(name).and_then(|slot| {
             let (_, entry, info) = state.index.find(slot, seq)?;
@@ -509,7 +509,7 @@ impl JournalWriter {
                 placement.map_err(drop)?
             }
         };
-        Ok(Some(LiveEntry { slot, placement }))
+        Ok(Some(RemainingEntry { slot, placement }))
     }
 
     /// Writes again that entries were removed, if an older segment may still contain them.

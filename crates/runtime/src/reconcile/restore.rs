@@ -414,7 +414,7 @@ pub async fn resync(source: &dyn Source, route: &RouteSpec) -> Result<u64, Retai
     fetch(source, request, route.has_steps()).await
 }
 
-/// Fetches retained messages. If the source cannot tell them from live messages, this is an error
+/// Fetches retained messages. If the source cannot tell them from published messages, this is an error
 /// only with steps, which may drop them as repeats.
 pub(crate) async fn fetch(
     source: &dyn Source,

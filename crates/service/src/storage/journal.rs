@@ -207,7 +207,7 @@ const JOURNAL_GAUGES: [Metric<JournalStats>; 3] = [
     (
         "live_bytes",
         "Bytes of these files that are still needed.",
-        |stats| stats.live_bytes,
+        |stats| stats.needed_bytes,
     ),
     (
         "full",

@@ -47,14 +47,14 @@ pub fn run(plan: &Plan, shown: bool) -> std::io::Result<WorldOutcome> {
         .enable_time()
         .start_paused(true)
         .build()?;
-    Ok(runtime.block_on(live(plan, shown)))
+    Ok(runtime.block_on(run_world(plan, shown)))
 }
 
-async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
+async fn run_world(plan: &Plan, shown: bool) -> WorldOutcome {
     machine::follow_virtual_time();
     let around = Surroundings::new(plan, shown);
     if let Some(group) = plan.group {
-        return group::live(plan, group, &around).await;
+        return group::run_world(plan, group, &around).await;
     }
     let instances = 0..1 + u32::from(plan.pair || plan.spare);
     let mut bridges: Vec<_> = instances

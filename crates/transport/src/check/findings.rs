@@ -119,15 +119,15 @@ pub(super) fn granted_qos(filter: &TopicFilter, granted: QoS) -> ProbeFinding {
     }
 }
 
-/// The broker grants `live`, but not the filter `fetch` for its retained messages.
+/// The broker grants `regular`, but not the filter `fetch` for its retained messages.
 pub(super) fn denied_fetch(
-    live: &TopicFilter,
+    regular: &TopicFilter,
     fetch: &TopicFilter,
     why: &RequestError,
     skipped: Option<SkippedBy>,
 ) -> ProbeFinding {
     let denied = format!(
-        "the broker denies `{fetch}` ({why}), which fetches the retained messages of `{live}`"
+        "the broker denies `{fetch}` ({why}), which fetches the retained messages of `{regular}`"
     );
     if skipped == Some(SkippedBy::Some) {
         let text = format!(

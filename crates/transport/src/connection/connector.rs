@@ -253,7 +253,7 @@ impl BrokerConnector {
             // A line that breaks must not take a source away from its waiting messages.
             _ => has_worked,
         };
-        let received = self.context.counters.received_live.get();
+        let received = self.context.counters.received_published.get();
         self.failover.note_received(received);
         if let Some(to) = self.next_broker.take() {
             self.failover.change(to);
@@ -414,7 +414,7 @@ impl ConnectContext {
             && let Some(state) = states.get(change.to)
         {
             sleep(change.due.saturating_sub(self.clock.monotonic())).await;
-            let has_messages = failover.note_received(self.counters.received_live.get());
+            let has_messages = failover.note_received(self.counters.received_published.get());
             // A message can make the stay longer, and a writer can have joined the connection.
             if failover.planned_change(self.role.publishes()) != Some(change) {
                 continue;

@@ -319,7 +319,7 @@ impl MessageHandler for DeliveryHandler {
         };
         let counters = &self.session.counters;
         counters.received.add(1);
-        counters.received_live.add(replay.is_none().into());
+        counters.received_published.add(replay.is_none().into());
         counters.redelivered.add(publish.dup.into());
         let exchange = (publish.qos == QoS::ExactlyOnce)
             .then(|| self.acks.line.source_exchange(publish.packet_id));

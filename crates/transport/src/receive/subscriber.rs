@@ -32,7 +32,7 @@ use bridge_mqtt::{ConnAck, Protocol, RetainHandling};
 
 pub(super) use self::arrivals::ReceivedMessage;
 use self::fetching::{FetchJob, FetchStep, UnsettledFetch};
-use self::subscribing::{LiveRequest, SubscribeStep};
+use self::subscribing::{RegularRequest, SubscribeStep};
 use super::subscribe::known_filters::FilterAudiences;
 use super::subscribe::ledger::FilterLedger;
 use super::subscribe::overlaps::Overlaps;
@@ -74,7 +74,7 @@ pub(super) struct SubscriberMachine {
     backoff: FetchBackoff,
     /// When the broker last began to send the retained messages of a filter to all bindings.
     sent_to_all: BTreeMap<TopicFilter, Duration>,
-    /// Set while replays that look like live messages may come on two-way topics.
+    /// Set while replays that look like published messages may come on two-way topics.
     replays: Option<ReplayProgress>,
     requests: VecDeque<(FetchId, RetainedRequest)>,
     settlements: BTreeMap<FetchId, UnsettledFetch>,
@@ -100,7 +100,7 @@ struct SubscriberConnection {
     had_records: bool,
     /// The broker has sent a subscription identifier.
     has_seen_identifier: bool,
-    /// A fetch has taken so long that the broker may have dropped live messages.
+    /// A fetch has taken so long that the broker may have dropped published messages.
     was_slow: bool,
     /// An [`SubscriberEvent::Changed`] has come since the last [`Action::Load`].
     must_load: bool,
@@ -236,7 +236,7 @@ pub(super) enum Effect {
     Reply(FetchId, Result<u64, RetainedError>),
     /// Only a new connection brings some messages again.
     Reconnect,
-    /// A live subscription brings the retained messages of this two-way filter.
+    /// A regular subscription brings the retained messages of this two-way filter.
     ExpectReplays(TopicFilter, ReplayRule),
     /// These replays have all come.
     EndReplays,
@@ -318,7 +318,7 @@ enum Waiting {
 
 #[derive(Debug)]
 enum SubscribePurpose {
-    Live(LiveRequest),
+    Regular(RegularRequest),
     /// A shared subscription stands in for the first of these, and the whole request follows.
     Substitute(Subscription, Vec<Subscription>),
     /// The subscriptions of a fetch, and the number of the oldest unacknowledged message before them.
@@ -623,7 +623,7 @@ impl SubscriberMachine {
 
     fn idle(&mut self) {
         let round = &self.connection.round;
-        // When its output buffer is full, Mosquitto drops live messages and then waits for their
+        // When its output buffer is full, Mosquitto drops published messages and then waits for their
         // acknowledgements. Only a new connection brings them again. It must not cause the next fetch.
         if round.first_fetch.is_none()
             && std::mem::take(&mut self.connection.was_slow)

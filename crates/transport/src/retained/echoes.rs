@@ -60,8 +60,8 @@ pub(crate) struct RetainedOffer {
 /// How a message has come from the broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum ArrivalPath {
-    /// On a live subscription. It may be a replay all the same.
-    Live {
+    /// On a regular subscription. It may be a replay all the same.
+    Regular {
         /// Set if the retain flag proves that it is a replay.
         replay: Option<RetainedReplay>,
         /// Whether the broker has set DUP.
@@ -155,7 +155,7 @@ impl TwoWayTopics {
         }
     }
 
-    /// A live subscription for `filter` is being requested, and brings the retained messages.
+    /// A regular subscription for `filter` is being requested, and brings the retained messages.
     pub(crate) fn expect_replays(&mut self, filter: &TopicFilter, rule: ReplayRule) {
         self.window.expect(filter, rule);
     }
@@ -225,8 +225,8 @@ impl TwoWayTopics {
             self.records.forget(message);
             return match arrival {
                 ArrivalPath::Fetched(replay, _) => ForwardDecision::Forward(Some(replay), None),
-                ArrivalPath::Live { .. } if is_marked => ForwardDecision::Echo,
-                ArrivalPath::Live { replay, .. } => ForwardDecision::Forward(replay, None),
+                ArrivalPath::Regular { .. } if is_marked => ForwardDecision::Echo,
+                ArrivalPath::Regular { replay, .. } => ForwardDecision::Forward(replay, None),
             };
         };
         match arrival {
@@ -234,14 +234,14 @@ impl TwoWayTopics {
                 let provenance = self.provenance_of_fetched(value);
                 self.pass(message, value, Some(replay), provenance, &rule)
             }
-            ArrivalPath::Live {
+            ArrivalPath::Regular {
                 replay,
                 is_repeated,
-            } => self.receive_live(message, value, replay, [is_marked, is_repeated]),
+            } => self.receive_regular(message, value, replay, [is_marked, is_repeated]),
         }
     }
 
-    fn receive_live(
+    fn receive_regular(
         &mut self,
         message: &Message,
         value: TwoWayValue,

@@ -84,8 +84,8 @@ async fn retained_messages_come_with_a_new_subscription_and_keep_their_flag() {
         .publish(RawPublish::new("t", "live").qos(1).retained())
         .await
         .unwrap();
-    let live = take(&first).await;
-    assert!(live.retain, "as it was published, not as a live message");
+    let published = take(&first).await;
+    assert!(published.retain, "as it was published, and not cleared");
     first.close().await;
     gone(&broker, "r", 1).await;
 

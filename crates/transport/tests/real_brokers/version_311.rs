@@ -154,6 +154,9 @@ async fn only_what_comes_with_a_new_subscription_has_the_retain_flag() {
     assert_eq!((first.retain, &first.payload[..]), (true, &b"kept"[..]));
     retained.payload = "live".into();
     publish(&writer, retained).await;
-    let live = take(&reader).await;
-    assert_eq!((live.retain, &live.payload[..]), (false, &b"live"[..]));
+    let published = take(&reader).await;
+    assert_eq!(
+        (published.retain, &published.payload[..]),
+        (false, &b"live"[..])
+    );
 }

@@ -192,7 +192,7 @@ async fn a_resend_never_replaces_a_newer_retained_message() {
 }
 
 #[tokio::test]
-async fn a_resend_leaves_the_state_of_live_steps_alone() {
+async fn a_resend_leaves_the_state_of_running_steps_alone() {
     let env = Fixture::start(|config| {
         config
             .top(ARCHIVE)
@@ -204,7 +204,7 @@ async fn a_resend_leaves_the_state_of_live_steps_alone() {
     env.drained(2).await;
     env.run("resend --binding out --where .order==1 --yes")
         .await;
-    // The live step still knows 90.
+    // The running step still knows 90.
     env.publish([order(3, 90), order(4, 20)]).await;
     let arrived = receiver.collect(4, TIMEOUT).await.unwrap();
     let expected = [order(1, 20), order(2, 90), order(1, 20), order(4, 20)];
@@ -219,7 +219,7 @@ async fn a_resend_leaves_the_state_of_live_steps_alone() {
 
 #[tokio::test]
 #[ignore = "long suite: it sends 100,000 messages twice"]
-async fn a_resend_of_100_000_messages_survives_kills_while_live_messages_flow() {
+async fn a_resend_of_100_000_messages_survives_kills_while_new_messages_flow() {
     const COUNT: u64 = 100_000;
     let broker = || {
         Mosquitto::builder()

@@ -109,7 +109,7 @@ fn each_qos(prefix: &str, retain: bool) -> Vec<Facts> {
 /// Both clients and both sessions of the bridge speak `protocol`.
 async fn cross(protocol: &str) {
     let version = format!("protocol: {protocol}");
-    // With MQTT 3.1.1, a live message keeps its retain flag only for a client with the bridge bit.
+    // With MQTT 3.1.1, a published message keeps its retain flag only for a client with the bridge bit.
     let bridge_bit = if protocol == "5" {
         ""
     } else {
@@ -129,8 +129,8 @@ async fn cross(protocol: &str) {
             publisher.poll().await;
         }
     };
-    let live = tokio::select! {
-        live = subscriber.receive(6) => live,
+    let forwarded = tokio::select! {
+        forwarded = subscriber.receive(6) => forwarded,
         never = publishing => never,
     };
     // The bridge sends each message with at least QoS 1, so that a dead connection does not lose it.
@@ -142,7 +142,7 @@ async fn cross(protocol: &str) {
     let states = |retain| raised("state", retain);
     // MQTT 5 §3.3.1.3: a subscriber that is already there gets no retain flag.
     let expected = [raised("event", false), states(false)].concat();
-    assert_eq!(live, expected, "{version}");
+    assert_eq!(forwarded, expected, "{version}");
     assert_eq!(env.drained(6).await.delivered, 6, "{version}");
 
     let mut late = Client::new(protocol, "late", env.destination.port());

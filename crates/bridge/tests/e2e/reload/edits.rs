@@ -1,4 +1,4 @@
-//! The common edits of `docs/src/changes.md`, with a backlog and live traffic (I33).
+//! The common edits of `docs/src/changes.md`, with a backlog and new traffic (I33).
 //!
 //! Each edit has its own route and stream, so one bridge goes through all of them at once.
 
@@ -279,7 +279,7 @@ impl Trial {
         }
     }
 
-    /// Applies a file under live traffic, while a second batch waits behind the gate.
+    /// Applies a file under new traffic, while a second batch waits behind the gate.
     async fn apply(&mut self, by: By, file: &File) {
         self.brokers.close_gate().await;
         self.traffic.send(BATCH).await;
@@ -291,7 +291,7 @@ impl Trial {
         self.traffic.during(change).await;
     }
 
-    /// Stops the active replica under live traffic, while a batch waits behind the gate.
+    /// Stops the active replica under new traffic, while a batch waits behind the gate.
     async fn hand_over_to(&mut self, standby: Replica) {
         self.brokers.close_gate().await;
         self.traffic.send(BATCH).await;

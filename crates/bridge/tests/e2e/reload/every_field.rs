@@ -256,7 +256,7 @@ async fn each_change_takes_effect_while_the_bridge_runs_or_is_said_to_need_a_res
         .monitor_port(monitor.port())
         .ready_path("/readyz?level=live");
     let bridge = bridge.start().await;
-    let (mut live, mut restart) = (0, 0);
+    let (mut applied, mut restart) = (0, 0);
     for (now, then) in CHANGES {
         let mut changed = reference.replace(now, then);
         assert_ne!(changed, reference, "{now:?} is not there");
@@ -300,11 +300,11 @@ async fn each_change_takes_effect_while_the_bridge_runs_or_is_said_to_need_a_res
             (0, Some("nothing has changed")),
             "{then:?}"
         );
-        live += 1;
+        applied += 1;
         fs::write(&file, &reference).unwrap();
         let (code, answer) = said("reload --force --config", &[&old]).await;
         assert_eq!(code, 0, "back from {then:?}: {answer}");
     }
-    println!("{live} changes took effect, {restart} need a restart");
-    assert!(live > 50, "{live}");
+    println!("{applied} changes took effect, {restart} need a restart");
+    assert!(applied > 50, "{applied}");
 }

@@ -15,7 +15,7 @@ use crate::fixture::{eventually, publish, subscriber};
 
 /// The access rules of a recipient at its start.
 pub(super) const ALLOW_ALL: &str = "pattern readwrite #";
-/// The least time between two numbers of live traffic.
+/// The least time between two numbers of new traffic.
 const INTERVAL: Duration = Duration::from_millis(20);
 
 /// Publishes each number twice for each stream: to `STREAM/event`, and as a retained message of

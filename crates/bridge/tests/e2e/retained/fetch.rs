@@ -1,4 +1,4 @@
-//! Values come by a subscription of their own, and by the live one where the broker denies that.
+//! Values come by a subscription of their own, and by the regular one where the broker denies that.
 
 use bridge_testkit::systems::HttpApp;
 use bridge_testkit::{
@@ -84,7 +84,7 @@ async fn i36_a_restore_from_conda_mosquitto_passes_on_change_and_calls_no_webhoo
 
 #[cfg(feature = "http")]
 #[tokio::test]
-async fn i32_where_replays_look_live_the_values_cross_and_the_bridge_says_what_it_cannot_do() {
+async fn i32_where_replays_look_published_the_values_cross_and_the_bridge_says_what_it_cannot_do() {
     for (broker, session) in [
         (Mosquitto::builder().only_filter("v/#"), PROTOCOLS[0]),
         (Mosquitto::builder(), PROTOCOLS[2]),
@@ -125,7 +125,7 @@ async fn a_fetch_brings_exactly_the_values_of_the_filters() {
 
 #[tokio::test]
 #[ignore = "long suite: it needs a newer Mosquitto"]
-async fn the_values_of_a_new_route_cost_no_live_message_at_a_stock_source() {
+async fn the_values_of_a_new_route_cost_no_published_message_at_a_stock_source() {
     for broker in [Mosquitto::builder(), Mosquitto::builder().conda()] {
         let (plant, cloud) =
             tokio::join!(broker.stock().start(), Mosquitto::builder().terse().start());

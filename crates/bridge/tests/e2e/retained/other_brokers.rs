@@ -37,14 +37,14 @@ async fn start(port: u16, protocol: &str, cloud: &Mosquitto, route: &str) -> Bri
 /// RabbitMQ keeps a subscription for each QoS with which a filter was named.
 #[tokio::test]
 #[ignore = "long suite: it needs RabbitMQ with MQTT"]
-async fn after_a_resync_rabbitmq_sends_each_live_message_once() {
+async fn after_a_resync_rabbitmq_sends_each_published_message_once() {
     let (plant, cloud) = tokio::join!(Rabbitmq::start(), Mosquitto::start());
     let bridge = start(plant.port(), PROTOCOLS[1], &cloud, ALL).await;
     bridge.run("resync all").await;
-    let live = (0..50).map(|n| RawPublish::new("v/live", n.to_string()));
+    let published = (0..50).map(|n| RawPublish::new("v/live", n.to_string()));
     let last = RawPublish::new("v/last", "x");
     let mut at_cloud = subscriber(cloud.port()).await;
-    publish_311(plant.port(), live.chain([last])).await;
+    publish_311(plant.port(), published.chain([last])).await;
     let arrived = at_cloud.collect(51, TIMEOUT).await.unwrap();
     assert_eq!(arrived[50].topic, "v/last");
     bridge.delivers("all", 51).await;

@@ -64,7 +64,7 @@ async fn disturb(
 #[cfg(feature = "http")]
 #[tokio::test]
 #[ignore = "long suite: it cuts the line or restarts the bridge 36 times"]
-async fn a_resumed_source_sends_its_values_once_or_not_at_all_and_live_ones_always() {
+async fn a_resumed_source_sends_its_values_once_or_not_at_all_and_published_ones_always() {
     let (only_skipping, also_skipping) = (skipping("all"), skipping("events"));
     let cases: [(&[&str], usize); 3] = [
         (&[ALL], 200),

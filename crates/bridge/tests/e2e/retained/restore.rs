@@ -26,17 +26,17 @@ async fn values_return_when_the_destination_has_lost_them_and_only_then() {
             &[ALL, &ALL.replace("all", "more").replace("cloud", "other")],
         )
         .await;
-        let publish_live = async || publish(source.port(), [RawPublish::new("v/live", "x")]).await;
+        let publish_new = async || publish(source.port(), [RawPublish::new("v/live", "x")]).await;
         bridge.delivers("all", 200).await;
 
         for cut in 1..=3 {
             line.cut(CutMode::Reset);
-            publish_live().await;
+            publish_new().await;
             bridge.delivers("all", 200 + cut).await;
         }
         cloud.restart().await;
         until_same_values(cloud.port(), source.port()).await;
-        publish_live().await;
+        publish_new().await;
         bridge.delivers("all", 404).await;
         bridge.delivers("more", 204).await;
         // The next process would repeat a restore whose end is not recorded.
@@ -45,14 +45,14 @@ async fn values_return_when_the_destination_has_lost_them_and_only_then() {
         eventually("the restore has ended", has_ended).await;
 
         bridge.restart().await;
-        publish_live().await;
+        publish_new().await;
         bridge.delivers("all", 1).await;
 
         bridge.stop().await;
         cloud.restart().await;
         bridge.start_again().await;
         until_same_values(cloud.port(), source.port()).await;
-        publish_live().await;
+        publish_new().await;
         bridge.delivers("all", 201).await;
         bridge.delivers("more", 1).await;
     }
@@ -89,7 +89,7 @@ async fn i08_a_restore_that_has_begun_is_finished_after_a_kill_and_only_once() {
         publish(source.port(), [RawPublish::new("v/live", "x")]).await;
         bridge.delivers("all", 1).await;
         // On MQTT 3.1.1 the start causes a replay, which the bridge skips. If the line broke before the
-        // acknowledgements have arrived, the source would repeat it, and it would look like live messages.
+        // acknowledgements have arrived, the source would repeat it, and it would look like published messages.
         let count = |line| source.log()[earlier..].matches(line).count();
         let has_all = || count("PUBLISH to plant (d0, q1") == count("PUBACK from plant");
         eventually("the source has all acknowledgements", has_all).await;
@@ -257,7 +257,7 @@ async fn i29_values_that_the_source_drops_anyway_are_reported_and_resync_gets_th
 }
 
 #[tokio::test]
-async fn resync_reaches_only_its_route_and_other_routes_miss_no_live_value() {
+async fn resync_reaches_only_its_route_and_other_routes_miss_no_published_value() {
     for protocol in [PROTOCOLS[0], PROTOCOLS[1]] {
         let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
         retain(source.port(), "v", 200, "1").await;
@@ -271,15 +271,15 @@ async fn resync_reaches_only_its_route_and_other_routes_miss_no_live_value() {
         let bridge = start_bridge(&sessions, &[ALL, &more]).await;
         bridge.delivers("all", 200).await;
 
-        let live = (0..1_000)
+        let published = (0..1_000)
             .map(|n| RawPublish::new(format!("v/{}", n % 5 * 10), format!("live {n}")).retained());
         let (said, ()) = tokio::join!(
             bridge.ask("resync all --json"),
-            publish(source.port(), live)
+            publish(source.port(), published)
         );
         assert_eq!(said.json()["values"], 200, "{protocol}: {}", said.all());
         publish(source.port(), [RawPublish::new("v/last", "x")]).await;
-        // On five topics, a live value may beat the fetched one.
+        // On five topics, a published value may beat the fetched one.
         bridge
             .until("they are delivered", |it| it.delivered >= 1_396)
             .await;
@@ -343,7 +343,7 @@ async fn a_two_way_route_restores_values_after_both_connections_were_lost() {
     }
 }
 
-/// Without the bridge bit, a live message does not show that the source has retained it.
+/// Without the bridge bit, a published message does not show that the source has retained it.
 #[tokio::test]
 async fn values_are_restored_from_a_source_that_was_empty_at_first() {
     let (plant, mut cloud) = (Mosquitto::start().await, Mosquitto::start().await);

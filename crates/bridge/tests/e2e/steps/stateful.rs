@@ -308,7 +308,7 @@ async fn i33_an_open_window_outlasts_a_rename_and_is_a_condition_when_its_step_i
 }
 
 #[tokio::test]
-async fn a_changed_file_is_tried_on_the_archive_and_a_resend_leaves_the_live_window_alone() {
+async fn a_changed_file_is_tried_on_the_archive_and_a_resend_leaves_the_open_window_alone() {
     let env = Fixture::start(|config| config.route(AVERAGES).top("archive: { keep: 1h }")).await;
     let mut receiver = env.subscriber().await;
     env.publish([reading(0, 10), reading(30, 20), reading(60, 7)])

@@ -28,8 +28,8 @@ async fn overlapping_filters_deliver_once_for_each_binding() {
     ] {
         let value = (PLANT, RawPublish::new("xyz/line1/alarm", "0"));
         let mut env = TwoWay::with_retained("protocol: 5", &routes, [value]).await;
-        let live = (1..100).map(|n| env.message(PLANT, "line1/alarm", n));
-        env.publish(PLANT, live).await;
+        let published = (1..100).map(|n| env.message(PLANT, "line1/alarm", n));
+        env.publish(PLANT, published).await;
         let [_, mut arrived] = env.seen_after_markers(&[PLANT]).await;
         let copies = env.of_session(
             r#"bridge_session_ignored_total{reason="overlap_copy"}"#,

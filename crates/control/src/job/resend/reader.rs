@@ -162,7 +162,7 @@ impl OriginalReader {
             };
             gaps = shared.archive_gaps(&query).map_err(unreadable)?.1;
         }
-        // The steps get a state of their own, so that they thin out the messages as they did live.
+        // The steps get a state of their own, so that they thin out the messages as they did on arrival.
         let mut trial: Option<(RouteSpec, ResendTrial)> = None;
         let mut values = LatestValues::new(self.shared.runtime.retained_limit() / 2);
         let mut scan = self.scan(&shared, &query, &mut batch)?;

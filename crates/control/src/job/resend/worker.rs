@@ -1,4 +1,4 @@
-//! Puts the messages of a resend into the queue, no faster than the destination takes them. So a live
+//! Puts the messages of a resend into the queue, no faster than the destination takes them. So a new
 //! message waits behind only a few of them.
 
 use std::num::NonZeroU32;
@@ -309,7 +309,7 @@ impl ResendWorker {
         while let Some(Some(took)) = self.outcomes.next().now_or_never() {
             self.adapt_window(binding, took);
         }
-        // While nothing is sent, live messages wait anyway.
+        // While nothing is sent, new messages wait anyway.
         let window = if binding.is_sending() {
             self.window
         } else {

@@ -293,7 +293,7 @@ fn a_message_with_a_part_that_fails_adds_none_of_its_parts_to_a_window() {
 }
 
 #[test]
-fn an_alarm_with_a_duration_gives_the_same_changes_live_and_in_a_backlog() {
+fn an_alarm_with_a_duration_gives_the_same_changes_on_time_and_in_a_backlog() {
     let steps = "time: '.[0]', alarm: { raise: '.[1] > 80', clear: '.[1] < 70', for: 1m }, transform: '[.state, $time - 1767225600, .reading[1]]'";
     let readings = [
         (0, 90),
@@ -304,7 +304,7 @@ fn an_alarm_with_a_duration_gives_the_same_changes_live_and_in_a_backlog() {
         (210, 60),
         (220, 99),
     ];
-    for is_live in [true, false] {
+    for is_on_time in [true, false] {
         let times = readings.iter().map(|it| it.0);
         let messages =
             readings
@@ -314,7 +314,7 @@ fn an_alarm_with_a_duration_gives_the_same_changes_live_and_in_a_backlog() {
                     format!(
                         "payload: '[{}, {value}]', after: {}s",
                         1_767_225_600 + at,
-                        if is_live {
+                        if is_on_time {
                             at - before
                         } else if *at == 0 {
                             999

@@ -192,7 +192,7 @@ fn check_warns_of_a_counter_whose_wrong_clocks_get_the_time_of_arrival() {
 }
 
 #[test]
-fn i38_live_readings_in_the_repeated_hour_get_the_meaning_of_their_arrival() {
+fn i38_fresh_readings_in_the_repeated_hour_get_the_meaning_of_their_arrival() {
     let steps = r#"steps: [time: { from: ., zone: Europe/Berlin }, transform: '$time | strftime("%H:%M")']"#;
     for (second, minutes, expected) in [
         ("02:10:01", 60, "'01:10'"),

@@ -232,9 +232,9 @@ fn compare_with_the_truth(meters: u64, days: i64, rarity: u64) {
             let next = good.partition_point(|it| it.taken <= time);
             [next.saturating_sub(1), next.min(good.len() - 1)].map(|it| good[it].used)
         };
-        let live = arrivals_at_a_gateway(readings.iter().map(|it| it.taken), &mut rng);
+        let fresh = arrivals_at_a_gateway(readings.iter().map(|it| it.taken), &mut rng);
         let backlog: Vec<_> = much_later().take(readings.len()).collect();
-        let arrivals = if meter % 2 == 0 { live } else { backlog };
+        let arrivals = if meter % 2 == 0 { fresh } else { backlog };
         for (every, length) in [("15m", QUARTER), ("1d", DAY)] {
             let sent = readings
                 .iter()

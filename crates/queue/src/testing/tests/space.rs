@@ -308,7 +308,7 @@ fn i34_the_files_stay_within_the_budget_however_the_messages_of_two_bindings_are
         }
         let stats = life.journal.stats();
         assert_eq!(stats.write_failures, 0, "{stats:?}");
-        assert!(stats.live_bytes > BUDGET * 2 / 5, "{stats:?}");
+        assert!(stats.needed_bytes > BUDGET * 2 / 5, "{stats:?}");
         assert!(
             stats.copied_bytes * 3 <= stats.written_bytes * 2,
             "{stats:?}"

@@ -84,7 +84,7 @@ pub fn judge_two_way(
         let consequence = lasting.find_map(|(_, it)| it.excuse);
         findings.extend(set_backs.into_iter().map(|(_, finding)| finding));
         findings.extend(judge.both_end_with_the_same_message(consequence));
-        findings.extend(judge.live_messages_cross(topic));
+        findings.extend(judge.published_messages_cross(topic));
         if file.has_second_route() && writer == SOURCE && consequence.is_none() {
             findings.extend(judge.a_third_broker_has_the_message(&side(DESTINATIONS[1])));
         }
@@ -370,9 +370,9 @@ impl TwoWayJudge<'_> {
             .then(|| Finding::new("I08", seen).unless(excuse))
     }
 
-    /// I07: a message that the bridge has got live and has acknowledged reaches the other broker. Without the
+    /// I07: a message that the bridge has got as a new one and has acknowledged reaches the other broker. Without the
     /// retain flag, it never comes back.
-    fn live_messages_cross(&self, topic: &str) -> Vec<Finding> {
+    fn published_messages_cross(&self, topic: &str) -> Vec<Finding> {
         let messages = self.plan.messages.iter().map(|(_, it)| it);
         let record = &self.writer.record;
         let mut findings = Vec::new();
@@ -384,9 +384,12 @@ impl TwoWayJudge<'_> {
                 let mut arrivals = side.record.arrivals.iter();
                 arrivals.any(|it| it.number == Some(number) && it.refusal.is_none())
             };
-            let is_live = record.matched.get(&number).is_some_and(|it| !it.is_empty());
+            let is_published = record.matched.get(&number).is_some_and(|it| !it.is_empty());
             let mut transfers = record.transfers.get(&number).into_iter().flatten();
-            if is_live && transfers.any(|it| it.acknowledged.is_some()) && !has_got(&self.other) {
+            if is_published
+                && transfers.any(|it| it.acknowledged.is_some())
+                && !has_got(&self.other)
+            {
                 let seen = format!(
                     "{number} was acknowledged, but has not reached {}",
                     self.other.host

@@ -122,7 +122,7 @@ impl Plan {
                 (ProtocolLevel::V311, 256),
             ]),
         };
-        // On MQTT 3.1.1, a live message has no retain flag.
+        // On MQTT 3.1.1, a published message has no retain flag.
         let retains = source_protocol == ProtocolLevel::V5 && draw.one_in(2);
         let message = |number| {
             let mut publish = RawPublish::new(format!("t/{}", number % 7), format!("{number} "));

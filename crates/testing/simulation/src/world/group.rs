@@ -20,7 +20,11 @@ const RECOVERY: Duration = Duration::from_secs(150);
 /// How long the witnesses may take. A member without a line to the destination has to give them away.
 const LAST_WAIT: Duration = Duration::from_secs(10);
 
-pub(super) async fn live(plan: &Plan, group: GroupSetup, around: &Surroundings) -> WorldOutcome {
+pub(super) async fn run_world(
+    plan: &Plan,
+    group: GroupSetup,
+    around: &Surroundings,
+) -> WorldOutcome {
     let mut members: Vec<_> = (0..group.members)
         .map(|member| Bridge::new(plan, around, member))
         .collect();

@@ -138,7 +138,7 @@ impl Profile {
         }
     }
 
-    /// Whether the protocols on the way can carry the retain flag of a live message. A gateway has no retained
+    /// Whether the protocols on the way can carry the retain flag of a published message. A gateway has no retained
     /// messages, because its broker would return to older ones.
     pub(crate) fn carries_retained(self) -> bool {
         self.is_mqtt(Node::Cloud) && !matches!(self, Self::Mqtt311 | Self::Gateway)

@@ -26,7 +26,7 @@ pub(in crate::receive) enum ReplayPlan {
     New,
     /// No binding wants the retained messages, or a fetch brings them.
     Never,
-    /// The broker sends the retained messages on the live subscription.
+    /// The broker sends the retained messages on the regular subscription.
     Plain(Receivers),
 }
 
@@ -228,7 +228,7 @@ impl FilterLedger {
         self.temporary = all.iter().map(|it| it.filter.to_string()).collect();
     }
 
-    /// The live filters that the broker may have.
+    /// The regular filters that the broker may have.
     pub(in crate::receive) fn all_filters(&self) -> BTreeSet<&str> {
         let wanted = (self.wanted.subscriptions.iter()).map(|it| it.filter.as_str());
         wanted

@@ -47,12 +47,12 @@ impl SubscriberMachine {
                 ReceivedMessage::Taken(ArrivalPath::Fetched(replay, rule), self.count_unsettled())
             });
         }
-        self.fetches.live(message, now);
+        self.fetches.note_published(message, now);
         let replay = self.tracker.classify(message, now);
         if let Some(filter) = self.tracker.take_at_limit() {
             log_incomplete(&self.config.name, Some(&filter));
         }
-        let arrival = ArrivalPath::Live {
+        let arrival = ArrivalPath::Regular {
             replay,
             is_repeated,
         };
@@ -83,13 +83,13 @@ impl SubscriberMachine {
         self.fetches.values()
     }
 
-    /// The filters whose replays look like live messages.
+    /// The filters whose replays look like published messages.
     pub(in crate::receive) fn unrecognised_replays(&self) -> Vec<TopicFilter> {
         let filters = self.tracker.unrecognised();
         (filters.filter(|_| !self.tracker.flag_is_proof()).cloned()).collect()
     }
 
-    /// Whether a message without identifiers is a copy for a fetch that is ending. Each live
+    /// Whether a message without identifiers is a copy for a fetch that is ending. Each regular
     /// subscription has an identifier, which the broker has to send (MQTT 5 §3.3.4). A broker that has
     /// not sent one yet may never do so.
     fn is_late_fetch_copy(&self, message: &Message) -> bool {

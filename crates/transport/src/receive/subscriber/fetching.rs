@@ -3,7 +3,7 @@
 //!
 //! ```text
 //!   SUBSCRIBE (other spelling, QoS 0) ─► values ─► PINGRESP ─► UNSUBSCRIBE ─► PINGRESP
-//!        └─ impossible, refused, or no value ─► the live subscription is made again
+//!        └─ impossible, refused, or no value ─► the regular subscription is made again
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -40,7 +40,7 @@ const QUEUE_PAUSE: Duration = Duration::from_millis(100);
 const MAX_QUEUE_PAUSES: u8 = 10;
 /// The smallest window that brokers have by default. A backlog waits only behind a full window.
 const SMALL_WINDOW: u64 = 20;
-/// Live messages wait behind the retained messages. A fetch that takes longer than this is
+/// Published messages wait behind the retained messages. A fetch that takes longer than this is
 /// reported.
 const SLOW_FETCH: Duration = Duration::from_secs(3);
 
@@ -60,7 +60,7 @@ pub(super) enum FetchStep {
     Unsubscribe,
     /// The subscriptions of the fetch have ended.
     Ended,
-    /// Renews the live subscriptions for which the fetch has brought nothing.
+    /// Renews the regular subscriptions for which the fetch has brought nothing.
     Renew,
     SendRenewal,
     AwaitRenewal,
@@ -90,13 +90,13 @@ pub(super) struct FetchJob {
     reason: FetchReason,
     /// The filters of the fetch that the broker has granted.
     granted: BTreeSet<TopicFilter>,
-    /// The live subscriptions to renew.
+    /// The regular subscriptions to renew.
     renewals: BTreeMap<TopicFilter, Subscription>,
     /// One of them could not be fetched with a subscription of its own.
     is_denied: bool,
     /// Messages may have waited at the broker, and the replays of a renewal come behind them.
     has_backlog: bool,
-    /// How many replays had arrived on live subscriptions before the renewal.
+    /// How many replays had arrived on regular subscriptions before the renewal.
     replays_before: Option<u64>,
     /// The subscriptions of the fetch are ending. RabbitMQ still sends the copies that it had made for
     /// them, but without their identifier.
@@ -312,15 +312,16 @@ impl SubscriberMachine {
         let (ledger, mut all) = (&self.connection.ledger, Vec::new());
         let taken = ledger.all_filters();
         let most = self.config.limits.max_filters.unwrap_or(usize::MAX);
-        for live in (asked.iter()).filter(|_| ledger.can_fetch() && self.backoff.may_subscribe()) {
-            let others = respelled(&live.filter).unwrap_or_default();
+        for regular in (asked.iter()).filter(|_| ledger.can_fetch() && self.backoff.may_subscribe())
+        {
+            let others = respelled(&regular.filter).unwrap_or_default();
             if taken.len() + all.len() + others.len() <= most
                 && !others.iter().any(|it| taken.contains(it.as_str()))
             {
                 all.extend(others.into_iter().map(|filter| Subscription {
                     filter,
                     qos: QoS::AtMostOnce,
-                    no_local: live.no_local,
+                    no_local: regular.no_local,
                 }));
             }
         }
@@ -423,7 +424,7 @@ impl SubscriberMachine {
         }
     }
 
-    // === with the live subscriptions ===
+    // === with the regular subscriptions ===
 
     fn renew(&mut self) {
         if (self.connection.job.as_ref()).is_some_and(|job| !job.renewals.is_empty()) {
@@ -470,7 +471,7 @@ impl SubscriberMachine {
             return;
         };
         if !job.is_denied && job.replays_before == Some(self.tracker.arrived()) {
-            // These filters have no retained messages, so later messages are live.
+            // These filters have no retained messages, so later messages are no replays.
             self.tracker.forget(|it| job.renewals.contains_key(it));
             // A backlog can still hide the replays of a broker that has sent nothing for the fetch.
             if job.opens_replays && self.replays.is_some() && !job.has_backlog {
@@ -480,7 +481,7 @@ impl SubscriberMachine {
         }
     }
 
-    /// What the bindings get of the known retained messages that the live subscription for `filter` brings.
+    /// What the bindings get of the known retained messages that the regular subscription for `filter` brings.
     pub(super) fn replay_rule(&mut self, filter: &TopicFilter) -> ReplayRule {
         let skips_forwarded = self.connection.ledger.has_same_receivers(filter);
         match self.connection.job.as_ref().map(|job| &job.reason) {

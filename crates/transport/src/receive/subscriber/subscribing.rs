@@ -19,7 +19,7 @@ use crate::receive::subscribe::known_filters::FilterAudiences;
 use crate::receive::subscribe::ledger::ReplayPlan;
 use crate::receive::subscribe::planner::MAX_FILTERS_PER_REQUEST;
 use crate::receive::subscribe::status::unsupported_code;
-use crate::receive::values::fetched::LIVE_IDENTIFIER;
+use crate::receive::values::fetched::REGULAR_IDENTIFIER;
 use crate::retained::ReplayRule;
 
 /// The broker had no such subscription: MQTT 5 §3.11.3.
@@ -51,7 +51,7 @@ pub(super) enum SubscribeStep {
     EndChanged(TopicFilter),
     /// Sends the packets of a request.
     SendRequest(Vec<Subscription>),
-    /// Sends one SUBSCRIBE for live subscriptions.
+    /// Sends one SUBSCRIBE for regular subscriptions.
     Send(Vec<Subscription>, ReplayPlan),
     /// Records the answers to a request.
     Answered(Vec<Subscription>),
@@ -66,9 +66,9 @@ pub(super) enum SubscribeStep {
     Announce,
 }
 
-/// One SUBSCRIBE for live subscriptions.
+/// One SUBSCRIBE for regular subscriptions: those of the routes, which outlast a fetch.
 #[derive(Debug)]
-pub(super) struct LiveRequest {
+pub(super) struct RegularRequest {
     subscriptions: Vec<Subscription>,
     plan: ReplayPlan,
     /// The identifier that tells overlapping subscriptions apart.
@@ -385,11 +385,11 @@ impl SubscriberMachine {
 
     fn send(&mut self, subscriptions: Vec<Subscription>, plan: ReplayPlan) -> Option<NextAction> {
         let identifier = self.overlaps.identifier(subscriptions.first()?);
-        let live = self
+        let regular = self
             .connection
             .ledger
             .can_fetch()
-            .then_some(LIVE_IDENTIFIER);
+            .then_some(REGULAR_IDENTIFIER);
         let mut limited = subscriptions.clone();
         for asked in &mut limited {
             // AWS IoT Core does not answer a request for a QoS that it does not support.
@@ -402,20 +402,20 @@ impl SubscriberMachine {
                 ReplayPlan::Never => RetainHandling::Never,
                 ReplayPlan::Plain(_) => RetainHandling::Always,
             },
-            identifier: identifier.or(live),
+            identifier: identifier.or(regular),
         };
-        let request = LiveRequest {
+        let request = RegularRequest {
             subscriptions,
             plan,
             identifier,
         };
-        Some((Waiting::SubAck(SubscribePurpose::Live(request)), action))
+        Some((Waiting::SubAck(SubscribePurpose::Regular(request)), action))
     }
 
     /// The SUBSCRIBE leaves, so from now on its retained messages may come.
     pub(super) fn sending(&mut self) -> bool {
         let (subscriptions, receivers, may_exist) = match &self.connection.waiting {
-            Waiting::SubAck(SubscribePurpose::Live(request)) => match &request.plan {
+            Waiting::SubAck(SubscribePurpose::Regular(request)) => match &request.plan {
                 ReplayPlan::New => (request.subscriptions.clone(), None, true),
                 ReplayPlan::Plain(to) => (request.subscriptions.clone(), to.clone(), false),
                 ReplayPlan::Existing | ReplayPlan::Never => return false,
@@ -473,7 +473,7 @@ impl SubscriberMachine {
         }
         // If the SUBACK has too few codes, the rest counts as refused.
         match purpose {
-            SubscribePurpose::Live(request) => {
+            SubscribePurpose::Regular(request) => {
                 codes.resize(request.subscriptions.len(), UNSPECIFIED_ERROR);
                 for (asked, code) in request.subscriptions.iter().zip(&codes) {
                     (self.overlaps).answered(asked, request.identifier, !code.is_refusal());

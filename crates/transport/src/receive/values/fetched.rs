@@ -3,7 +3,7 @@
 //!
 //! Fetched messages have QoS 0, so they can overtake a backlog at the broker. An older message from
 //! that backlog then replaces the fetched one at the destination, and the backlog may lack the
-//! newest message. So such a fetch is repeated after the backlog, for the topics that live messages
+//! newest message. So such a fetch is repeated after the backlog, for the topics that published messages
 //! have changed.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -17,9 +17,9 @@ use bridge_core::{
 use super::replays::{END_AFTER, MAX_TOPICS, Receivers};
 use crate::retained::ReplayRule;
 
-/// The identifier of a live subscription that needs no other one. A broker may send one copy for
+/// The identifier of a regular subscription that needs no other one. A broker may send one copy for
 /// several subscriptions, and this copy must not look like that of a fetch.
-pub(in crate::receive) const LIVE_IDENTIFIER: NonZeroU32 = NonZeroU32::MIN;
+pub(in crate::receive) const REGULAR_IDENTIFIER: NonZeroU32 = NonZeroU32::MIN;
 /// The last 256 identifiers are for fetches.
 pub(in crate::receive) const FIRST_FETCH_IDENTIFIER: u32 = 268_435_200;
 
@@ -54,10 +54,10 @@ pub(in crate::receive) struct Fetch {
     /// The indexes of the subscriptions that have got a retained message.
     found: BTreeSet<usize>,
     fetched: HashMap<u64, u64>,
-    live: HashMap<u64, u64>,
-    /// A retained message was left out, because a different live one had arrived first.
+    published: HashMap<u64, u64>,
+    /// A retained message was left out, because a different published one had arrived first.
     was_superseded: bool,
-    /// In a repetition, the live messages to check.
+    /// In a repetition, the published messages to check.
     to_verify: Option<HashMap<u64, u64>>,
 }
 
@@ -109,16 +109,16 @@ impl Fetches {
         was_interrupted
     }
 
-    /// Records a message of a live subscription.
-    pub(in crate::receive) fn live(&mut self, message: &Message, now: Duration) {
+    /// Records a message of a regular subscription.
+    pub(in crate::receive) fn note_published(&mut self, message: &Message, now: Duration) {
         // The latest fetch stays for the renewal that may follow it, but needs its topics no longer.
         for fetch in self.by_identifier.values_mut().filter(|it| !it.is_closed) {
             if fetch.is_over(now) {
-                (fetch.fetched, fetch.live, fetch.to_verify) = Default::default();
+                (fetch.fetched, fetch.published, fetch.to_verify) = Default::default();
                 (fetch.is_closed, fetch.passed_backlog, fetch.was_superseded) =
                     (true, false, false);
             } else if message.retain {
-                fetch.live(message);
+                fetch.note_published(message);
             }
         }
     }
@@ -149,10 +149,10 @@ impl Fetch {
         }
     }
 
-    /// Records a retained message of a live subscription.
-    fn live(&mut self, message: &Message) {
+    /// Records a retained message of a regular subscription.
+    fn note_published(&mut self, message: &Message) {
         if !self.places.matching(&message.topic).is_empty() {
-            remember(&mut self.live, digests(message));
+            remember(&mut self.published, digests(message));
         }
     }
 
@@ -169,7 +169,7 @@ impl Fetch {
         remember(&mut self.fetched, (topic, payload));
         self.values += 1;
         let differs = |all: &HashMap<_, _>| all.get(&topic).is_some_and(|it| *it != payload);
-        let is_superseded = differs(&self.live);
+        let is_superseded = differs(&self.published);
         self.was_superseded |= is_superseded;
         (!is_superseded && self.to_verify.as_ref().is_none_or(differs)).then(|| RetainedReplay {
             written_since: self.written_since,
@@ -195,7 +195,7 @@ impl Fetch {
         self.to_verify.is_some()
     }
 
-    /// Whether an older live message may have replaced a fetched retained message.
+    /// Whether an older published message may have replaced a fetched retained message.
     const fn needs_check(&self) -> bool {
         (self.passed_backlog || self.was_superseded) && self.values > 0 && !self.is_repetition()
     }
@@ -204,11 +204,14 @@ impl Fetch {
         !self.needs_check() && self.ended.is_some_and(|ended| now > ended + END_AFTER)
     }
 
-    /// The fetch that checks the live messages that differ from the fetched ones, if there are any.
+    /// The fetch that checks the published messages that differ from the fetched ones, if there are any.
     pub(in crate::receive) fn repetition(&self, granted: &[Subscription]) -> Option<Self> {
-        let live = self.live.iter().map(|(topic, live)| (*topic, *live));
-        let differing =
-            live.filter(|(topic, live)| self.fetched.get(topic).is_some_and(|it| it != live));
+        let published = self
+            .published
+            .iter()
+            .map(|(topic, published)| (*topic, *published));
+        let differing = published
+            .filter(|(topic, published)| self.fetched.get(topic).is_some_and(|it| it != published));
         let to_verify: HashMap<_, _> = differing.collect();
         let found = self
             .found
@@ -226,7 +229,7 @@ impl Fetch {
 }
 
 /// Other filters that match at least the topics of `filter`. A subscription with the same spelling
-/// would replace the live one (MQTT 5 §3.8.4).
+/// would replace the regular one (MQTT 5 §3.8.4).
 pub(crate) fn respelled(filter: &TopicFilter) -> Option<Vec<TopicFilter>> {
     let texts = match filter.as_str().strip_suffix('#') {
         Some(stem) => [
@@ -259,7 +262,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn i08_a_live_message_wins_over_a_fetched_one_and_a_repetition_corrects_only_older_ones() {
+    fn i08_a_published_message_wins_over_a_fetched_one_and_a_repetition_corrects_only_older_ones() {
         let value =
             |topic, payload: &'static str| Message::new(Topic::parse(topic).unwrap(), payload);
         let asked = [Subscription {
@@ -268,11 +271,11 @@ mod tests {
             no_local: false,
         }];
         let mut fetch = Fetch::new(asked.to_vec(), None);
-        fetch.live(&value("a", "newer"));
+        fetch.note_published(&value("a", "newer"));
         let taken =
             ["a", "b", "b", "c", "c/wider"].map(|it| fetch.value(&value(it, "1")).is_some());
         assert_eq!(taken, [false, true, false, true, false]);
-        fetch.live(&value("b", "older"));
+        fetch.note_published(&value("b", "older"));
         assert!(fetch.needs_check());
 
         let mut again = fetch.repetition(&asked).unwrap();

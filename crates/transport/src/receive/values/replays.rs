@@ -1,8 +1,8 @@
-//! Follows the retained messages that arrive on a live subscription, where no
+//! Follows the retained messages that arrive on a regular subscription, where no
 //! [fetch](super::fetched) is possible.
 //!
-//! Only on MQTT 3.1.1 without the bridge bit does the retain flag tell them from live messages. In
-//! doubt a message counts as live, because a duplicate is better than a loss.
+//! Only on MQTT 3.1.1 without the bridge bit does the retain flag tell them from published messages. In
+//! doubt a message counts as published, because a duplicate is better than a loss.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ pub(in crate::receive) type Receivers = Option<Arc<[BindingKey]>>;
 /// The replays of one session, over all its connections.
 #[derive(Debug, Default)]
 pub(in crate::receive) struct ReplayTracker {
-    /// Whether the broker clears the retain flag of the live messages that it sends at once.
+    /// Whether the broker clears the retain flag of the published messages that it sends at once.
     flag_is_proof: bool,
     /// The replays that have not begun yet.
     requested: Vec<(TopicFilter, Receivers)>,
@@ -174,7 +174,7 @@ impl ReplayTracker {
         self.at_limit.take()
     }
 
-    /// The filters whose latest replay has brought retained messages that look like live messages.
+    /// The filters whose latest replay has brought retained messages that look like published messages.
     pub(in crate::receive) fn unrecognised(&self) -> impl Iterator<Item = &TopicFilter> {
         let unmarked = self
             .latest

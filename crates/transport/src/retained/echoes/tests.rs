@@ -4,7 +4,7 @@ use bridge_core::{ManualClock, Name, QoS, Subscription, Timestamp, Topic};
 
 use super::*;
 
-const LIVE: ArrivalPath = ArrivalPath::Live {
+const REGULAR: ArrivalPath = ArrivalPath::Regular {
     replay: None,
     is_repeated: false,
 };
@@ -98,8 +98,8 @@ impl TwoWayTopics {
         }
     }
 
-    fn takes_live<const N: usize>(&mut self, payloads: [&'static str; N]) -> [bool; N] {
-        payloads.map(|payload| self.takes(value(payload), LIVE))
+    fn takes_published<const N: usize>(&mut self, payloads: [&'static str; N]) -> [bool; N] {
+        payloads.map(|payload| self.takes(value(payload), REGULAR))
     }
 
     fn takes_fetched(&mut self, payload: &'static str, rule: ReplayRule) -> bool {
@@ -116,18 +116,26 @@ fn restore() -> ReplayRule {
 }
 
 #[test]
-fn i07_an_equal_payload_alone_drops_no_live_message() {
+fn i07_an_equal_payload_alone_drops_no_published_message() {
     let mut session = session();
     session.publish("on", Some(true));
-    assert_eq!(session.takes_live(["on"]), [true], "no replay is expected");
+    assert_eq!(
+        session.takes_published(["on"]),
+        [true],
+        "no replay is expected"
+    );
     session.subscribe(SKIP_KNOWN);
     assert_eq!(
-        session.takes_live(["on", "on", "off", "on"]),
+        session.takes_published(["on", "on", "off", "on"]),
         [false, true, true, true]
     );
     session.subscribe(SKIP_KNOWN);
     session.end_replays();
-    assert_eq!(session.takes_live(["on"]), [true], "the replays are over");
+    assert_eq!(
+        session.takes_published(["on"]),
+        [true],
+        "the replays are over"
+    );
 }
 
 #[test]
@@ -135,11 +143,11 @@ fn i07_neither_a_deletion_nor_another_topic_is_taken_for_a_replay() {
     let mut session = session();
     session.publish("", Some(true));
     session.subscribe(SKIP_KNOWN);
-    assert_eq!(session.takes_live([""]), [true]);
+    assert_eq!(session.takes_published([""]), [true]);
     session.end_replays();
     session.publish("on", Some(true));
     session.expect_replays(&"b/#".parse().unwrap(), SKIP_KNOWN);
-    assert_eq!(session.takes_live(["on"]), [true]);
+    assert_eq!(session.takes_published(["on"]), [true]);
 }
 
 #[test]
@@ -147,12 +155,12 @@ fn i08_a_replay_that_the_broker_repeats_is_left_out_again() {
     let mut session = session();
     session.publish("on", Some(true));
     session.subscribe(SKIP_KNOWN);
-    let repeated = ArrivalPath::Live {
+    let repeated = ArrivalPath::Regular {
         replay: None,
         is_repeated: true,
     };
-    assert!(!session.takes(value("on"), LIVE) && !session.takes(value("on"), repeated));
-    assert!(session.takes(value("on"), LIVE));
+    assert!(!session.takes(value("on"), REGULAR) && !session.takes(value("on"), repeated));
+    assert!(session.takes(value("on"), REGULAR));
 }
 
 #[test]
@@ -164,7 +172,7 @@ fn i08_each_subscribe_brings_a_replay_of_the_value_of_its_time() {
     }
     session.publish("newest", Some(true));
     assert_eq!(
-        session.takes_live(["on", "off", "off"]),
+        session.takes_published(["on", "off", "off"]),
         [false, false, true]
     );
 }
@@ -175,10 +183,10 @@ fn i08_a_subscribe_that_has_brought_no_replay_takes_none_from_a_later_one() {
     session.subscribe(SKIP_KNOWN);
     session.publish("on", Some(true));
     session.subscribe(SKIP_KNOWN);
-    assert_eq!(session.takes_live(["on", "on"]), [false, true]);
+    assert_eq!(session.takes_published(["on", "on"]), [false, true]);
     session.subscribe(SKIP_KNOWN);
     session.subscribe(restore());
-    assert_eq!(session.takes_live(["on"]), [true]);
+    assert_eq!(session.takes_published(["on"]), [true]);
 }
 
 #[test]
@@ -202,7 +210,7 @@ fn i08_after_a_kill_at_any_moment_no_message_of_the_bridge_comes_back() {
                 "{answers:?}"
             );
             session.subscribe(ReplayRule::default());
-            assert_eq!(session.takes_live([payload]), [false], "{answers:?}");
+            assert_eq!(session.takes_published([payload]), [false], "{answers:?}");
         }
     }
 }
@@ -235,7 +243,7 @@ fn i08_a_new_partner_gets_the_values_of_the_bridge_once() {
 #[test]
 fn a_forwarded_value_is_left_out_only_for_the_same_receivers() {
     let (mut session, mut other) = (session(), two_way("a/#", "plant"));
-    session.takes_live(["on"]);
+    session.takes_published(["on"]);
     assert!(!session.takes_fetched("on", SKIP_KNOWN));
     assert!(session.takes_fetched("on", ReplayRule::default()));
     other.audiences.insert("a/#".to_owned(), "new".to_owned());
@@ -245,7 +253,7 @@ fn a_forwarded_value_is_left_out_only_for_the_same_receivers() {
 #[test]
 fn i08_a_value_counts_as_forwarded_only_when_its_latest_arrival_has_settled() {
     let mut session = session();
-    let [first, ..] = ["on", "off", "on"].map(|it| session.receive(&mut value(it), LIVE));
+    let [first, ..] = ["on", "off", "on"].map(|it| session.receive(&mut value(it), REGULAR));
     let ForwardDecision::Forward(_, Some(first)) = first else {
         panic!("{first:?}")
     };
@@ -262,7 +270,7 @@ fn i08_a_restore_takes_a_value_of_the_bridge_unless_a_newer_one_was_offered() {
         session.subscribe(restore());
         newer.inspect(|it| session.publish("off", Some(*it)));
         assert_eq!(session.takes_fetched("on", restore()), is_taken);
-        assert_eq!(session.takes_live(["on"]), [is_taken]);
+        assert_eq!(session.takes_published(["on"]), [is_taken]);
     }
 }
 
@@ -276,15 +284,15 @@ fn i08_the_backlog_of_a_retired_route_is_recorded_in_both_directions() {
     let mut session = session().restarted(&retired);
     session.publish("off", Some(true));
     assert!(!session.restarted(&active).takes_fetched("off", SKIP_KNOWN));
-    session.takes_live(["foreign"]);
+    session.takes_published(["foreign"]);
     assert!(session.restarted(&active).takes_fetched("off", SKIP_KNOWN));
 }
 
 #[test]
 fn i08_a_topic_that_was_one_way_for_a_while_has_no_old_record() {
     let mut session = session();
-    session.takes_live(["on"]);
-    (session.restarted(&DesiredSubscriptions::default())).takes_live(["off"]);
+    session.takes_published(["on"]);
+    (session.restarted(&DesiredSubscriptions::default())).takes_published(["off"]);
     assert!(session.takes_fetched("on", SKIP_KNOWN));
 }
 
@@ -294,8 +302,8 @@ fn a_copied_mark_or_that_of_another_bridge_makes_no_echo() {
     let (mut request, mut response) = (value("request"), value("response"));
     own.offer(&mut request);
     response.properties = request.properties.clone();
-    assert!(other.takes(request.clone(), LIVE));
-    assert!(!own.takes(request, LIVE) && own.takes(response, LIVE));
+    assert!(other.takes(request.clone(), REGULAR));
+    assert!(!own.takes(request, REGULAR) && own.takes(response, REGULAR));
 }
 
 #[test]
@@ -304,7 +312,7 @@ fn i08_an_echo_amid_the_replays_of_an_ordered_route_does_not_go_back() {
     session.subscribe(restore());
     let mut message = value("on");
     session.offer(&mut message);
-    assert!(!session.takes(message, LIVE));
+    assert!(!session.takes(message, REGULAR));
 }
 
 #[test]
@@ -319,7 +327,7 @@ fn without_a_complete_record_every_topic_is_contested() {
     for mut session in [of_a_pair, start(full, "own", &ordered())] {
         let mut message = value("on");
         session.offer(&mut message);
-        assert!(session.takes(message, LIVE));
+        assert!(session.takes(message, REGULAR));
     }
 }
 
@@ -349,7 +357,7 @@ fn i08_both_brokers_of_an_ordered_route_end_equal_in_any_interleaving() {
                 2 => down.extend(
                     echoed
                         .pop_front()
-                        .filter(|it| bridge.takes(it.clone(), LIVE)),
+                        .filter(|it| bridge.takes(it.clone(), REGULAR)),
                 ),
                 3 => plant = down.pop_front().unwrap_or(plant),
                 4 => {
@@ -372,7 +380,7 @@ fn the_next_process_knows_the_replay_of_a_message_that_was_replaced_while_replay
     topics.publish("off", Some(true));
     let mut next = topics.restarted(&two_way("a/#", "plant"));
     next.subscribe(SKIP_KNOWN);
-    assert_eq!(next.takes_live(["on"]), [false]);
+    assert_eq!(next.takes_published(["on"]), [false]);
 
     // When the replays are over, the old payload can only come from a client.
     topics.end_replays();
@@ -390,5 +398,5 @@ fn a_restore_does_not_get_the_replay_of_a_message_that_was_published_after_its_r
     });
     topics.publish("on", Some(true));
     topics.subscribe(SKIP_KNOWN);
-    assert_eq!(topics.takes_live(["on"]), [false]);
+    assert_eq!(topics.takes_published(["on"]), [false]);
 }

@@ -63,7 +63,7 @@ pub(super) async fn play(program: Option<&Path>, plan: &LinePlan) -> LineHistory
     let gateway = Gateway::start(program, plan, &cloud).await;
     let ports = [gateway.broker.port(), cloud.broker.port()];
     let clients = join_all(plan.streams.iter().map(|stream| connect(stream, ports))).await;
-    // A new session fetches the retained messages. Meanwhile each live message crosses the line twice.
+    // A new session fetches the retained messages. Meanwhile each published message crosses the line twice.
     sleep(4 * plan.line.round_trip).await;
     let start = Instant::now();
     let streams: Vec<_> = plan.streams.iter().map(|_| RefCell::default()).collect();
