@@ -25,8 +25,8 @@ pub struct DeadLetter {
 /// A dead letter without its payload and properties.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeadLetterSummary {
-    /// Its id.
-    pub id: EntryId,
+    /// The id of its entry.
+    pub entry_id: EntryId,
     /// The id of its message.
     pub message_id: MessageId,
     /// The earlier dead letter, if the message was redriven or imported.
@@ -90,7 +90,7 @@ impl DeadLetter {
         let route = &self.id.binding.route;
         let message = &stored.message;
         DeadLetterSummary {
-            id: self.id.clone(),
+            entry_id: self.id.clone(),
             message_id: stored.id,
             cause: stored.cause,
             original: self.step_original(),

@@ -47,7 +47,7 @@ pub trait Sink: Send + Sync + fmt::Debug {
     /// message that is not admitted has its [`AdmissionError`] when the call completes.
     ///
     /// The messages of one [sender](Reply::sender) are sent in the order of its calls. The call never waits
-    /// for a connection: all remaining messages get [`AdmissionError::LinkDown`].
+    /// for a connection: all remaining messages get [`AdmissionError::Unavailable`].
     fn send(&self, run: Vec<Publication>) -> BoxFuture<'_, ()>;
 
     /// How many messages, and how many bytes, one call of [`Sink::send`] should get. A run ends with
@@ -495,8 +495,9 @@ pub enum Unanswered {
 /// Why a message was not admitted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum AdmissionError {
-    /// There is no connection. This says nothing about the message.
-    LinkDown,
+    /// The sink cannot send now: it has no connection, the connection has changed, or the sink is closed. This
+    /// says nothing about the message.
+    Unavailable,
     /// Many older messages of its key wait in the sink. The message should wait for their answers,
     /// and leave its place in the window to other keys. Only with a [`Dispatch`].
     KeyBusy,

@@ -42,7 +42,7 @@ use crate::stats::Counters;
 use crate::{Protocol, SessionConfig, SessionKind, SessionStats};
 
 use dependent::DependentRole;
-use publish_handle::{PublishHandle, link_down};
+use publish_handle::{PublishHandle, reply_unavailable};
 use state_loss::StateLossDetector;
 
 /// How many seconds a broker keeps an ephemeral session that publishes, so that QoS 2 exchanges can be
@@ -202,7 +202,7 @@ impl Sink for MqttWriter {
                     publish_handle.send(&self.shared, run, now).await;
                     self.shared.note_window(&publish_handle);
                 }
-                None => link_down(run.into_iter().map(|publication| publication.reply)),
+                None => reply_unavailable(run.into_iter().map(|publication| publication.reply)),
             }
         })
     }

@@ -28,8 +28,8 @@ pub(crate) struct ActionsArgs {
     #[arg(long, value_name = "ENTRY")]
     entry: Option<EntryId>,
     /// Only the action with this id, which --json prints, with all its entries
-    #[arg(long, value_name = "ID")]
-    id: Option<MessageId>,
+    #[arg(long = "id", value_name = "ID")]
+    action_id: Option<MessageId>,
     /// Only actions at this time or later: a time such as 03:00 or 2026-11-30T08:00:00Z, or how long ago,
     /// such as 90s, 15m, 2h or 7d
     #[arg(long, value_name = "WHEN")]
@@ -54,7 +54,7 @@ pub(super) fn run(args: &ActionsArgs) -> anyhow::Result<ExitCode> {
         who: args.who.clone(),
         action: args.action.clone(),
         entry: args.entry.as_ref().map(ToString::to_string),
-        id: args.id.map(|id| id.to_string()),
+        id: args.action_id.map(|id| id.to_string()),
         since,
         until,
     };

@@ -95,7 +95,7 @@ pub struct DeletedCounts {
 struct DeleteWorker {
     shared: Arc<ControlShared>,
     runtime: Handle,
-    id: JobId,
+    job_id: JobId,
     cancelled: CancellationToken,
     observer: Arc<dyn JobObserver>,
     selection: DeleteSelection,
@@ -145,7 +145,7 @@ impl Control {
             cancelled: shared.add_job(&job)?,
             shared: shared.clone(),
             runtime: Handle::current(),
-            id: job.id,
+            job_id: job.id,
             observer: observer.clone(),
             selection: DeleteSelection::new(deletion.filter, !skips_archive),
             role: deletion.role,
@@ -254,7 +254,7 @@ impl DeleteWorker {
         };
         let parts = self
             .runtime
-            .block_on(peers.delete(self.id, self.cancelled.clone()));
+            .block_on(peers.delete(self.job_id, self.cancelled.clone()));
         self.change(|job| {
             job.done += parts.deleted.total();
             job.deleted.waiting += parts.deleted.waiting;
@@ -555,7 +555,7 @@ impl DeleteWorker {
     }
 
     fn change(&self, change: impl FnOnce(&mut JobStatus)) {
-        self.shared.change_job(self.id, change);
+        self.shared.change_job(self.job_id, change);
     }
 
     /// Scrubs the store, and returns a note for each place that may still have copies.
@@ -567,12 +567,12 @@ impl DeleteWorker {
     }
 
     fn note(&self, note: String) {
-        self.shared.note_job(self.id, note);
+        self.shared.note_job(self.job_id, note);
     }
 
     /// Reports selected messages that stay, if there are any.
     fn fail(&self, outcome: &'static str, count: u64, why: &str) {
-        self.shared.fail_job(self.id, outcome, count, why);
+        self.shared.fail_job(self.job_id, outcome, count, why);
     }
 }
 

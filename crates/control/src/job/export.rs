@@ -65,7 +65,7 @@ pub struct MessageExport {
 struct ExportWorker {
     shared: Arc<ControlShared>,
     runtime: Handle,
-    id: JobId,
+    job_id: JobId,
     cancelled: CancellationToken,
     filter: MessageFilter,
     rows: RowWriter,
@@ -114,7 +114,7 @@ impl Control {
             cancelled: shared.add_job(&job)?,
             shared: shared.clone(),
             runtime: Handle::current(),
-            id: job.id,
+            job_id: job.id,
             filter: export.filter,
             rows: RowWriter::new(export.format, export.columns),
             chunks: sender,
@@ -259,11 +259,11 @@ impl ExportWorker {
         message: &ExportedMessage<'_>,
         error: &dyn Display,
     ) {
-        self.shared.change_job(self.id, |job| {
+        self.shared.change_job(self.job_id, |job| {
             let count = job.failed.entry(outcome).or_default();
             *count += 1;
             if *count == 1 {
-                let id = message.id;
+                let id = message.message_id;
                 job.notes.push(format!(
                     "{outcome}: some messages have no row, first {id}: “{error}”"
                 ));
@@ -287,7 +287,7 @@ impl ExportWorker {
 
     /// `among` is a new estimate of how many messages the job has to look at.
     fn show_progress(&self, among: Option<u64>) {
-        self.shared.change_job(self.id, |job| {
+        self.shared.change_job(self.job_id, |job| {
             (job.looked_at, job.matched, job.done) =
                 (self.looked_at, self.matched, self.written_rows);
             job.among = among.unwrap_or(job.among).max(job.looked_at);
@@ -313,11 +313,11 @@ impl ExportWorker {
         let note = format!("gaps: {why}");
         let mut is_new = false;
         self.shared
-            .change_job(self.id, |job| is_new = !job.notes.contains(&note));
+            .change_job(self.job_id, |job| is_new = !job.notes.contains(&note));
         self.fail("gaps", is_new.into(), why);
     }
 
     fn fail(&self, outcome: &'static str, count: u64, why: &str) {
-        self.shared.fail_job(self.id, outcome, count, why);
+        self.shared.fail_job(self.job_id, outcome, count, why);
     }
 }

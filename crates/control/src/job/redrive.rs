@@ -55,7 +55,7 @@ pub struct Redrive {
 
 pub(crate) struct RedriveWorker {
     shared: Arc<ControlShared>,
-    id: JobId,
+    job_id: JobId,
     selection: Selection,
     options: RedriveOptions,
     cancelled: CancellationToken,
@@ -113,7 +113,7 @@ impl RedriveWorker {
         let worker = Self {
             cancelled: shared.add_job(&job)?,
             shared: shared.clone(),
-            id: job.id,
+            job_id: job.id,
             selection: redrive.selection,
             options: redrive.options,
             report: report.clone(),
@@ -135,12 +135,12 @@ impl RedriveWorker {
             unread,
             pending: VecDeque::new(),
             stall_timer: StallTimer::default(),
-            outcomes: OutcomeWatch::new(&self.shared, self.id),
+            outcomes: OutcomeWatch::new(&self.shared, self.job_id),
             given_up: None,
         };
         let mut all: Vec<_> = unread.into_iter().map(progress).collect();
         let ended = join_all(all.iter_mut().map(|it| self.run_binding(it))).await;
-        (self.shared).fail_expression(self.id, self.selection.take_expression_failures());
+        (self.shared).fail_expression(self.job_id, self.selection.take_expression_failures());
         // A call waits for the verdicts itself.
         if !self.report.is_awaited() {
             let outcomes = join_all(all.iter_mut().map(|it| it.outcomes.finish(&it.binding)));
@@ -158,7 +158,7 @@ impl RedriveWorker {
     async fn select(&self) -> Result<Vec<(BindingKey, UnreadEntries<'_>)>, StoreError> {
         let Selection::All(filter) = &self.selection else {
             let ids = self.shared.select(&self.selection).await?;
-            (self.shared).change_job(self.id, |job| job.among = ids.len() as u64);
+            (self.shared).change_job(self.job_id, |job| job.among = ids.len() as u64);
             let mut named = BTreeMap::<_, VecDeque<_>>::new();
             for id in ids {
                 named.entry(id.binding.clone()).or_default().push_back(id);
@@ -177,7 +177,7 @@ impl RedriveWorker {
         let ends = join_all(readers.iter_mut().map(|it| it.find_last(store, filter)));
         // If this fails, the turn of the binding does it again, and `among` keeps its first estimate.
         if let (Ok(among), _) = join(self.shared.count(&bindings, filter), ends).await {
-            self.shared.change_job(self.id, |job| job.among = among);
+            self.shared.change_job(self.job_id, |job| job.among = among);
         }
         let unread = readers
             .into_iter()
@@ -294,7 +294,7 @@ impl RedriveWorker {
     }
 
     fn count_read(&self, looked_at: u64, matched: u64) {
-        self.shared.change_job(self.id, |job| {
+        self.shared.change_job(self.job_id, |job| {
             job.looked_at += looked_at;
             job.matched += matched;
         });
@@ -308,7 +308,7 @@ impl RedriveWorker {
         };
         self.shared.running_peers().is_some()
             && letter.stored.cause.is_some()
-            && letter.stored.id.created_at() >= self.id.created_at()
+            && letter.stored.id.created_at() >= self.job_id.created_at()
     }
 
     /// Whether the binding should first send a part of its queue, because new messages wait behind
@@ -414,7 +414,7 @@ impl RedriveWorker {
     /// wait; `None` if the job has waited long enough.
     fn held_up(&self, progress: &mut BindingProgress<'_>, by: &EntryOutcome) -> Option<Duration> {
         self.shared
-            .hold_up_job(self.id, &progress.binding, by.clone());
+            .hold_up_job(self.job_id, &progress.binding, by.clone());
         let now = self.shared.runtime.clock.monotonic();
         let wait = progress.stall_timer.is_held_up(now);
         // A call waits for a queue that becomes shorter, but not for a destination or a store that is away.
@@ -429,7 +429,7 @@ impl RedriveWorker {
     /// Something has moved at a binding, so it is not held up any more.
     fn moved(&self, progress: &mut BindingProgress<'_>) {
         progress.stall_timer = StallTimer::default();
-        self.shared.change_job(self.id, |job| {
+        self.shared.change_job(self.job_id, |job| {
             job.held_up.remove(&progress.binding);
         });
     }
@@ -437,7 +437,7 @@ impl RedriveWorker {
     /// Counts and reports the results of entries.
     fn on_results(&self, results: impl IntoIterator<Item = EntryResult>) {
         let results: Vec<_> = results.into_iter().collect();
-        self.shared.change_job(self.id, |job| {
+        self.shared.change_job(self.job_id, |job| {
             job.count(&results);
         });
         if !self.options.dry_run {
@@ -451,7 +451,7 @@ impl RedriveWorker {
         }
         // A dry run has done nothing to an entry, so an observer has nothing to record.
         if !self.options.dry_run || self.report.is_awaited() {
-            self.report.on_results(self.id, &results);
+            self.report.on_results(self.job_id, &results);
         }
     }
 

@@ -49,7 +49,7 @@ impl ShortCalls for Control {
             Selection::Matching { filter, limit } => self.list(&filter, limit, None).await?,
             Selection::All(filter) => self.list(&filter, usize::MAX, None).await?,
         };
-        let ids = page.entries.into_iter().map(|entry| entry.id);
+        let ids = page.entries.into_iter().map(|entry| entry.entry_id);
         self.delete_dead_letters(ids.collect()).await
     }
 }

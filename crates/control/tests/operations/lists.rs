@@ -127,7 +127,7 @@ async fn every_page_is_full_and_its_total_exact_by_reason_time_and_binding() {
                 MatchCount::Exact(taken.len() as u64),
                 "{filter:?}"
             );
-            let found = page.entries.iter().map(|entry| &entry.id);
+            let found = page.entries.iter().map(|entry| &entry.entry_id);
             let expected = pages.next().unwrap_or_default();
             assert!(found.eq(expected.iter().copied()), "{filter:?}");
             cursor = page.next;
@@ -208,7 +208,11 @@ async fn a_topic_search_reads_only_dead_letters_with_the_given_reason() {
     assert_eq!(all, Ok(MatchCount::Exact(taken.len() as u64)));
     let no_time = control.total(&filter, Duration::ZERO).await;
     assert_eq!(no_time, Ok(MatchCount::AtLeast(0)));
-    let found: Vec<Seq> = page.entries.iter().map(|entry| entry.id.seq).collect();
+    let found: Vec<Seq> = page
+        .entries
+        .iter()
+        .map(|entry| entry.entry_id.seq)
+        .collect();
     assert_eq!(found, taken);
     assert_eq!(page.total, MatchCount::Exact(taken.len() as u64));
 }

@@ -54,7 +54,7 @@ async fn ids(fixture: &Controlled) -> Vec<EntryId> {
     let control = fixture.control();
     let filter = DeadLetterFilter::default();
     let entries = control.list(&filter, 10_000, None).await.unwrap().entries;
-    entries.into_iter().map(|entry| entry.id).collect()
+    entries.into_iter().map(|entry| entry.entry_id).collect()
 }
 
 #[tokio::test(start_paused = true)]
@@ -497,7 +497,7 @@ async fn paging_continues_correctly_while_entries_are_added_and_removed() {
     loop {
         let page = control.list(&filter, 3, cursor.as_ref()).await.unwrap();
         assert!(page.total.is_exact() && page.entries.len() <= 3);
-        seen.extend(page.entries.into_iter().map(|entry| entry.id));
+        seen.extend(page.entries.into_iter().map(|entry| entry.entry_id));
         // An entry that was already listed is deleted, and a new one is added.
         let gone = Selection::Ids(vec![seen[seen.len() - 3].clone()]);
         assert!(control.delete(gone).await.unwrap()[0].outcome.is_success());

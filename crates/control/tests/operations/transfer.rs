@@ -289,7 +289,7 @@ async fn i23_a_call_that_the_disk_has_not_answered_at_a_stop_is_reported_as_unan
     let page = control.list(&DeadLetterFilter::default(), 2, None).await;
     let entries = page.unwrap().entries;
     assert_eq!((imports.len(), entries.len()), (2, 2));
-    let one = |n: usize| Selection::Ids(vec![entries[n].id.clone()]);
+    let one = |n: usize| Selection::Ids(vec![entries[n].entry_id.clone()]);
     fixture.store.answer_moves(false);
     let before = fixture.store.moves();
     let (redriving, deleting) = {

@@ -94,8 +94,8 @@ enum Completion {
 enum Reported {
     Nothing,
     Answers,
-    /// A message has found no connection. Nothing more is offered until the next wake-up.
-    LinkDown,
+    /// The sink could not send a message. Nothing more is offered until the next wake-up.
+    Unavailable,
 }
 
 /// Marks a binding as ended when its worker ends, even if the worker is aborted.
@@ -231,17 +231,17 @@ impl<'a> BindingWorker<'a> {
         // Another replica may own the stored messages now.
         let owns_store =
             LazyCell::new(|| binding.store.queue_ownership().may_send(&binding.queue_key));
-        let (mut is_connected, mut settled) = (true, SettledRun::default());
+        let (mut is_available, mut settled) = (true, SettledRun::default());
         let (steps_end, mut yields) = (lane.now() + TIME_SLICE, false);
         let waits_for_trail = lane.config().trail.is_behind();
         loop {
-            if is_connected && self.run.is_empty() {
+            if is_available && self.run.is_empty() {
                 // The lane has to know the current connection before it returns an offer, because
                 // messages from an earlier connection go first.
                 self.link = self.sink.link();
                 lane.set_link(self.link);
             }
-            let offers = is_connected
+            let offers = is_available
                 && !yields
                 && !waits_for_trail
                 && self.admission.is_none()
@@ -249,10 +249,10 @@ impl<'a> BindingWorker<'a> {
             match lane.next(offers, usage) {
                 None => match self.send(&mut lane) {
                     Reported::Nothing => break,
-                    reported => is_connected = reported != Reported::LinkDown,
+                    reported => is_available = reported != Reported::Unavailable,
                 },
                 Some(LaneEffect::Offer(handle, outgoing)) => {
-                    is_connected = self.offer(&mut lane, handle, outgoing) != Reported::LinkDown;
+                    is_available = self.offer(&mut lane, handle, outgoing) != Reported::Unavailable;
                 }
                 Some(LaneEffect::Put(handle, message, to)) => binding.put(handle, message, to),
                 Some(LaneEffect::DeadLetter(handle, seq, info)) => {
@@ -414,7 +414,7 @@ impl<'a> BindingWorker<'a> {
                     .filter(|_| sink.link() == link && store.queue_ownership().may_send(&key))
                 {
                     Some(has_newer) => outgoing.message.retain = !has_newer,
-                    None => return reply.send(Err(AdmissionError::LinkDown)),
+                    None => return reply.send(Err(AdmissionError::Unavailable)),
                 }
                 sink.send(vec![Publication { outgoing, reply }]).await;
             };
@@ -454,8 +454,8 @@ impl<'a> BindingWorker<'a> {
     fn report_answers(&mut self, lane: &mut Lane) -> Reported {
         let mut reported = Reported::Nothing;
         for (tag, result) in self.answers.take() {
-            if result == Err(AdmissionError::LinkDown) {
-                reported = Reported::LinkDown;
+            if result == Err(AdmissionError::Unavailable) {
+                reported = Reported::Unavailable;
             } else if reported == Reported::Nothing {
                 reported = Reported::Answers;
             }

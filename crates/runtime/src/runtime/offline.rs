@@ -43,7 +43,7 @@ struct DisconnectedSink;
 impl Sink for DisconnectedSink {
     fn send(&self, run: Vec<Publication>) -> BoxFuture<'_, ()> {
         for publication in run {
-            publication.reply.send(Err(AdmissionError::LinkDown));
+            publication.reply.send(Err(AdmissionError::Unavailable));
         }
         Box::pin(ready(()))
     }

@@ -898,7 +898,11 @@ impl Bridge {
         let task = tokio::spawn(async move {
             let (all, mut cursor) = (DeadLetterFilter::default(), None);
             while let Ok(page) = control.list(&all, 32, cursor.as_ref()).await {
-                let ids: Vec<_> = page.entries.into_iter().map(|entry| entry.id).collect();
+                let ids: Vec<_> = page
+                    .entries
+                    .into_iter()
+                    .map(|entry| entry.entry_id)
+                    .collect();
                 count.store(ids.len() as u64, Ordering::Relaxed);
                 let deleted = control.delete_dead_letters(ids).await;
                 count.store(0, Ordering::Relaxed);

@@ -184,7 +184,7 @@ impl<'a> Operator<'a> {
              }| {
                 cause.contains(&format!(
                     "binding id {route}/{binding}, the session id {} ",
-                    sink.id
+                    sink.session_id
                 ))
             },
         )?;
@@ -202,7 +202,7 @@ impl<'a> Operator<'a> {
         let name = format!("again{}-{}", self.versions.len(), layout.bindings().count());
         let sink = layout
             .sessions()
-            .find(|one| one.id == former.sink.id)
+            .find(|one| one.session_id == former.sink.session_id)
             .cloned();
         let sink = sink.unwrap_or_else(|| LayoutSession {
             name: name.clone(),

@@ -232,7 +232,7 @@ async fn a_full_subscription_refuses_a_message_for_all_subscriptions() {
     ));
     sink.close().await;
     let closed = sink.publish(message("a", "5").into()).await;
-    assert_eq!(closed.err(), Some(AdmissionError::LinkDown));
+    assert_eq!(closed.err(), Some(AdmissionError::Unavailable));
 }
 
 #[tokio::test]

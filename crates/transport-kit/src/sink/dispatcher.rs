@@ -174,7 +174,7 @@ impl Dispatcher {
     /// Lets a message wait for its call, or answers why it cannot.
     pub(super) fn admit(&mut self, Publication { outgoing, reply }: Publication, now: Instant) {
         if !self.is_open {
-            return reply.send(Err(AdmissionError::LinkDown));
+            return reply.send(Err(AdmissionError::Unavailable));
         }
         let binding = outgoing.dispatch.as_ref().map(|it| it.binding.clone());
         let number = *self.numbers.entry(binding).or_insert_with(|| {

@@ -28,7 +28,7 @@ use tokio::task::JoinSet;
 
 use self::buffers::BufferLevels;
 use self::partition::partition;
-use super::publish_handle::{PublishHandle, link_down};
+use super::publish_handle::{PublishHandle, reply_unavailable};
 use super::{MqttWriter, WriterIdentity, WriterShared};
 use crate::stats::Counters;
 use crate::{SessionConfig, SessionKind};
@@ -140,7 +140,7 @@ impl WriterPool {
         let member = self.members.get(index);
         let open = member.and_then(|it| Some((it, it.writer.shared.publish_handle()?)));
         let Some((member, handle)) = open.filter(|_| link.is_up() && self.link() == link) else {
-            return link_down([publication.reply]);
+            return reply_unavailable([publication.reply]);
         };
         let offered_at = member.writer.shared.line.now();
         let (buffer, client) = (member.buffer.lock().await, &member.writer.shared.line);

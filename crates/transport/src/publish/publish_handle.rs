@@ -61,10 +61,10 @@ struct AdaptedMessage {
     offer: Option<RetainedOffer>,
 }
 
-/// Tells the callers that their messages were not sent, because there is no connection.
-pub(super) fn link_down(replies: impl IntoIterator<Item = Reply>) {
+/// Tells the callers that their messages were not sent, because the sink cannot send now.
+pub(super) fn reply_unavailable(replies: impl IntoIterator<Item = Reply>) {
     for reply in replies {
-        reply.send(Err(AdmissionError::LinkDown));
+        reply.send(Err(AdmissionError::Unavailable));
     }
 }
 
@@ -218,7 +218,7 @@ impl PublishHandle {
                 break;
             }
         }
-        link_down(run.into_iter().map(|it| it.reply));
+        reply_unavailable(run.into_iter().map(|it| it.reply));
     }
 
     /// Waits until the records of the two-way topics in `run` are saved, or the connection has ended. So
@@ -346,7 +346,7 @@ impl PublishHandle {
                     PublishResult::Finished(claim, ack) => claim.complete(answer_of(ack), counters),
                     PublishResult::NotNow(claim) => {
                         if let ResponseSlot::Message(reply, ..) = claim {
-                            link_down([reply]);
+                            reply_unavailable([reply]);
                         }
                         return false;
                     }
@@ -370,7 +370,7 @@ impl PublishHandle {
         tokio::select! {
             biased;
             turn = line.limiter.publish_turn(message) => Ok(turn),
-            () = line.until(|_| self.window_permits.is_closed()) => Err(AdmissionError::LinkDown),
+            () = line.until(|_| self.window_permits.is_closed()) => Err(AdmissionError::Unavailable),
         }
     }
 

@@ -238,7 +238,7 @@ async fn publish_all(plan: &Plan, writer: &Arc<MqttWriter>) -> HashMap<Attempt, 
                             attempts += 1;
                             running.spawn(async move { (attempt, message, admitted.await) });
                         }
-                        Err(AdmissionError::LinkDown) => sleep(Duration::from_millis(1)).await,
+                        Err(AdmissionError::Unavailable) => sleep(Duration::from_millis(1)).await,
                         Err(why) => panic!("refused: {why:?}"),
                     }
                 }

@@ -95,7 +95,7 @@ async fn a_large_message_that_waited_is_refused_by_the_smaller_maximum_of_the_ne
     let waiting = writer.publish(large().into());
     proxy.cut(CutMode::Reset);
     proxy.resume();
-    assert!(matches!(waiting.await, Err(AdmissionError::LinkDown)));
+    assert!(matches!(waiting.await, Err(AdmissionError::Unavailable)));
     within("told", first).await;
     up(&writer, 1).await;
     assert!(matches!(

@@ -140,7 +140,7 @@ async fn i18_it_connects_when_it_is_permitted_and_not_before() {
         writer
             .publish(message("t", "early", QoS::AtLeastOnce).into())
             .await,
-        Err(AdmissionError::LinkDown)
+        Err(AdmissionError::Unavailable)
     ));
     stage.grant(1);
     up(&writer, 0).await;

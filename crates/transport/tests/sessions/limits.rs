@@ -245,7 +245,7 @@ async fn i05_a_large_message_that_waited_is_refused_here_when_the_maximum_has_sh
     .await;
     proxy.cut(CutMode::Reset);
     let told = within("the waiting one is told", waiting).await.unwrap();
-    assert_eq!(told, Some(AdmissionError::LinkDown));
+    assert_eq!(told, Some(AdmissionError::Unavailable));
     let unanswered = within("the first is told", first).await;
     assert!(matches!(unanswered, bridge_core::Answer::Unanswered(_)));
     up(&writer, 1).await;

@@ -50,11 +50,11 @@ async fn closing_with_a_full_window_answers_everything_and_disconnects() {
     for answer in answers {
         assert!(matches!(answer.await.unwrap(), Answer::Answered { .. }));
     }
-    assert_eq!(waiting.await.unwrap(), Some(AdmissionError::LinkDown));
+    assert_eq!(waiting.await.unwrap(), Some(AdmissionError::Unavailable));
     let late = writer
         .publish(message("t", "12", QoS::AtLeastOnce).into())
         .await;
-    assert!(matches!(late, Err(AdmissionError::LinkDown)));
+    assert!(matches!(late, Err(AdmissionError::Unavailable)));
     wait_until("the broker hears goodbye", DEADLINE, || {
         matches!(broker.packets().last(), Some((_, RawPacket::Disconnect(_))))
     })

@@ -123,7 +123,7 @@ async fn publishing_without_a_connection_says_so_at_once() {
     let refused = writer
         .publish(message("t", "x", QoS::AtLeastOnce).into())
         .await;
-    assert!(matches!(refused, Err(AdmissionError::LinkDown)));
+    assert!(matches!(refused, Err(AdmissionError::Unavailable)));
     assert_eq!(writer.link(), LinkState::Down);
     bridge_testkit::wait_until("attempts fail", crate::common::DEADLINE, || {
         writer.stats().connect_failures > 1
@@ -156,7 +156,7 @@ async fn a_publish_that_waits_for_the_window_returns_when_the_connection_ends() 
     .await;
     proxy.cut(CutMode::Reset);
     let told = within("the waiting one is told", waiting).await.unwrap();
-    assert_eq!(told, Some(AdmissionError::LinkDown));
+    assert_eq!(told, Some(AdmissionError::Unavailable));
     assert_eq!(within("the first", first).await, MAY_HAVE_BEEN_SENT);
 }
 

@@ -111,7 +111,7 @@ pub(crate) async fn admit(writer: &MqttWriter, message: Message) -> AnswerFuture
         loop {
             match writer.publish(message.clone().into()).await {
                 Ok(admitted) => return admitted,
-                Err(AdmissionError::LinkDown) => {
+                Err(AdmissionError::Unavailable) => {
                     up(writer, 0).await;
                 }
                 Err(why) => panic!("refused: {why:?}"),

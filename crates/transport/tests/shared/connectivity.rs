@@ -61,7 +61,7 @@ pub(crate) async fn deliver(writer: &MqttWriter, message: Message) {
                         return;
                     }
                 }
-                Err(AdmissionError::LinkDown) => {
+                Err(AdmissionError::Unavailable) => {
                     up(writer, 0).await;
                 }
                 Err(why) => panic!("refused: {why:?}"),

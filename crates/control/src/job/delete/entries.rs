@@ -317,7 +317,7 @@ impl DeleteWorker {
         let (shared, mut left) = (self.shared.clone(), BusyEntries::default());
         let runtime = &shared.runtime;
         // The job does not wait for messages that came after its start: more of them may always come.
-        let (started, clock) = (shared.ordered_time(self.id), runtime.clock.history());
+        let (started, clock) = (shared.ordered_time(self.job_id), runtime.clock.history());
         let is_old =
             |it: &StoredMessage| clock.arrival(it.id, it.received).for_comparison() <= started;
         self.wait(runtime.refresh_names())??;
@@ -473,7 +473,7 @@ impl DeleteWorker {
             let done = job.count(&results);
             *job.deleted.of(view) += done;
         });
-        self.observer.on_results(self.id, &results);
+        self.observer.on_results(self.job_id, &results);
     }
 }
 

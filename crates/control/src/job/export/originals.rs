@@ -59,7 +59,7 @@ impl ExportWorker {
     ) -> Result<(), ControlError> {
         let (begins, earlier) = (self.open_archive()?, self.open_trail(end)?);
         let (started, clock) = (
-            self.shared.ordered_time(self.id),
+            self.shared.ordered_time(self.job_id),
             self.filter.which.clock.clone(),
         );
         // Without `since`, the operator asks for what the archive has.
@@ -168,7 +168,7 @@ impl ExportWorker {
             // Old messages are always deleted, so that is only a gap if the selection begins before.
             let is_beginning = matches!(gap.cause, GapCause::Retention | GapCause::BeforeBeginning);
             if is_beginning && self.filter.which.begins().is_none() {
-                self.shared.note_job(self.id, describe(gap));
+                self.shared.note_job(self.job_id, describe(gap));
             } else {
                 self.add_gap(&describe(gap));
             }
@@ -307,7 +307,7 @@ impl ExportWorker {
                 "a delete has erased the originals of some messages ({}), so only those parts of them that still wait have rows",
                 erased.len()
             );
-            self.shared.note_job(self.id, note);
+            self.shared.note_job(self.job_id, note);
         }
         let changed = wanted
             .ids
@@ -318,7 +318,7 @@ impl ExportWorker {
                 "steps have changed some stored messages, and the archive lacks their originals ({count}); only what they \
                  contain now was searched"
             );
-            self.shared.note_job(self.id, note);
+            self.shared.note_job(self.job_id, note);
         }
         let why = if self.shared.runtime.trail.archive().is_off() {
             "messages that have left the bridge have no payload, because there is no archive; \
@@ -337,7 +337,8 @@ impl ExportWorker {
         if are_missing {
             self.fail("not_kept", count, why);
         } else if count > 0 {
-            self.shared.note_job(self.id, format!("{why} ({count})"));
+            self.shared
+                .note_job(self.job_id, format!("{why} ({count})"));
         }
     }
 

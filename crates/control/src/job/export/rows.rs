@@ -41,7 +41,7 @@ pub enum ExportFormat {
 /// A message without its payload.
 #[derive(Debug)]
 pub(super) struct ExportedMessage<'a> {
-    pub(super) id: MessageId,
+    pub(super) message_id: MessageId,
     pub(super) subject: StepSubject<'a>,
     /// Set if the message comes from the store.
     pub(super) entry: Option<&'a EntryId>,
@@ -98,9 +98,9 @@ impl ExportFormat {
 // === impl ExportedMessage ===
 
 impl<'a> ExportedMessage<'a> {
-    pub(super) const fn new(id: MessageId, subject: StepSubject<'a>) -> Self {
+    pub(super) const fn new(message_id: MessageId, subject: StepSubject<'a>) -> Self {
         Self {
-            id,
+            message_id,
             subject,
             entry: None,
         }
@@ -108,7 +108,10 @@ impl<'a> ExportedMessage<'a> {
 
     /// The cells of [`FIXED_COLUMNS`].
     fn first_cells(&self) -> [Cell<'a>; FIXED_COLUMNS] {
-        let (id, received) = (self.id.to_string(), self.subject.received.time.to_string());
+        let (id, received) = (
+            self.message_id.to_string(),
+            self.subject.received.time.to_string(),
+        );
         [
             id.into(),
             received.into(),

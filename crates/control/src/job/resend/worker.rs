@@ -42,7 +42,7 @@ const MAX_BURST: Duration = Duration::from_millis(100);
 /// The writing half of a resend.
 pub(super) struct ResendWorker {
     shared: Arc<ControlShared>,
-    id: JobId,
+    job_id: JobId,
     queue: BindingKey,
     dry_run: bool,
     rate: Option<NonZeroU32>,
@@ -61,20 +61,20 @@ pub(super) struct ResendWorker {
 impl ResendWorker {
     pub(super) fn new(
         shared: &Arc<ControlShared>,
-        id: JobId,
+        job_id: JobId,
         queue: BindingKey,
         resend: &Resend,
     ) -> Self {
         Self {
             shared: shared.clone(),
-            id,
+            job_id,
             queue,
             dry_run: resend.dry_run,
             rate: resend.rate,
             next_at: Instant::now(),
             ids: MessageIds::new(rand::random()),
             window: MIN_WINDOW,
-            outcomes: OutcomeWatch::new(shared, id),
+            outcomes: OutcomeWatch::new(shared, job_id),
             unstored: Vec::new(),
             position: None,
             saved_at: Instant::now(),
@@ -109,7 +109,7 @@ impl ResendWorker {
     ) -> Result<(), ControlError> {
         let clock = self.shared.runtime.clock.history().clone();
         resend.counted_at = resend.counted_at.map(|at| clock.ordered(at));
-        let (shared, started) = (self.shared.clone(), self.shared.ordered_time(self.id));
+        let (shared, started) = (self.shared.clone(), self.shared.ordered_time(self.job_id));
         let (binding, mut report) = (self.binding()?.key(), ResendBatch::default());
         let wanted = selection::originals(&shared, &binding, &resend, started, &mut report).await?;
         // After a restart, the messages up to the start of the job have long been written.
@@ -290,7 +290,7 @@ impl ResendWorker {
                 if binding.usage().waiting() == 0 {
                     self.outcomes.clear();
                 }
-                self.shared.hold_up_job(self.id, &binding.key(), by);
+                self.shared.hold_up_job(self.job_id, &binding.key(), by);
                 is_held_up = true;
             }
             match timeout(POLL_INTERVAL, self.outcomes.next()).await {
@@ -403,7 +403,7 @@ impl ResendWorker {
     }
 
     fn change(&self, change: impl FnOnce(&mut JobStatus)) {
-        self.shared.change_job(self.id, change);
+        self.shared.change_job(self.job_id, change);
     }
 }
 

@@ -25,15 +25,15 @@ impl From<MatchCount> for DeadLetterTotal {
 
 impl DeadLetterView {
     fn of(summary: DeadLetterSummary, app: &AppState) -> Self {
-        let DeadLetterSummary { id, info, .. } = summary;
+        let DeadLetterSummary { entry_id, info, .. } = summary;
         let clock = app.clock.history();
         let corrected = |shown| clock.arrival(summary.message_id, shown).time.to_string();
         let arrived = summary.original.map(MessageId::created_at);
-        let original = arrived.and_then(|at| originals(app, &id.binding, (at, at)));
+        let original = arrived.and_then(|at| originals(app, &entry_id.binding, (at, at)));
         Self {
-            route: id.binding.route.to_string(),
-            binding: id.binding.binding.to_string(),
-            id: id.to_string(),
+            route: entry_id.binding.route.to_string(),
+            binding: entry_id.binding.binding.to_string(),
+            id: entry_id.to_string(),
             configured: app.has_configuration.then_some(summary.configured),
             message_id: summary.message_id.to_string(),
             cause: summary.cause.map(Into::into),

@@ -326,7 +326,7 @@ fn happens(lane: &mut Lane, handle: EntryHandle, event: &str) {
         "never sent" => lane.answered(handle, Ok(Answer::Unanswered(Unanswered::NeverSent))),
         "maybe sent" => lane.answered(handle, Ok(Answer::Unanswered(Unanswered::MayHaveBeenSent))),
         "timed out" => lane.answered(handle, Ok(Answer::Unanswered(Unanswered::TimedOut))),
-        "not admitted" => lane.answered(handle, Err(AdmissionError::LinkDown)),
+        "not admitted" => lane.answered(handle, Err(AdmissionError::Unavailable)),
         "stored" => lane.stored(handle, &Ok(seq), &|| usage(0)),
         "store fails" => lane.stored(handle, &Err(failure), &|| usage(0)),
         _ => {}

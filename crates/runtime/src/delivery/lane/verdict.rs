@@ -119,7 +119,7 @@ impl Lane {
                 self.carry_out(attempt, BlameDecision::Requeue);
             }
             Ok(Answer::Unanswered(how)) => self.unanswered(attempt, how),
-            Err(AdmissionError::LinkDown) => self.unanswered(attempt, Unanswered::NeverSent),
+            Err(AdmissionError::Unavailable) => self.unanswered(attempt, Unanswered::NeverSent),
             Err(AdmissionError::KeyBusy) => self.key_busy(attempt),
             Err(AdmissionError::Refused(why)) => {
                 self.give_up(handle, why.reason(), Some(why.to_string()));

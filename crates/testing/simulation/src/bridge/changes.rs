@@ -93,7 +93,11 @@ impl Bridge {
         while let Ok(page) = control.list(&unrouted, 32, None).await
             && !page.entries.is_empty()
         {
-            let ids = page.entries.into_iter().map(|entry| entry.id).collect();
+            let ids = page
+                .entries
+                .into_iter()
+                .map(|entry| entry.entry_id)
+                .collect();
             let deleted = control.delete_dead_letters(ids).await;
             self.trace.note(
                 "operator",
@@ -131,7 +135,7 @@ impl Bridge {
         self.sessions = sessions.collect();
         let ids = layout
             .sessions()
-            .map(|one| (name(&one.name), name(&one.id)));
+            .map(|one| (name(&one.name), name(&one.session_id)));
         self.session_ids = ids.collect();
         self.removed.clone_from(&layout.removed);
         let routes = layout.routes.iter().map(|one| {
@@ -169,7 +173,7 @@ fn binding(plan: &Plan, binding: &LayoutBinding) -> BindingSpec {
     BindingSpec {
         name: name(&binding.name),
         sink: name(&binding.sink.name),
-        queue_key: queue_key(key(&binding.id.0, &binding.id.1), &binding.sink.id),
+        queue_key: queue_key(key(&binding.id.0, &binding.id.1), &binding.sink.session_id),
         retired: binding.retired,
         topic: Template::parse_topic(&format!("{}/{{topic}}", binding.receiver)).unwrap(),
         ..spec(&settings)

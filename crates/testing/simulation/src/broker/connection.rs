@@ -40,7 +40,7 @@ const CLOSED: &str = "the client closed it";
 #[derive(Debug)]
 struct SimClient {
     broker: Arc<SimBroker>,
-    id: String,
+    client_id: String,
     protocol: ProtocolLevel,
     /// The options that each subscription gets from the bridge bit, as in Mosquitto.
     implied_options: u8,
@@ -199,7 +199,7 @@ impl SimClient {
         );
         let mut client = Self {
             broker,
-            id,
+            client_id: id,
             protocol: connect.protocol,
             implied_options: 0,
             number,
@@ -232,7 +232,7 @@ impl SimClient {
             let broker = Arc::clone(&self.broker);
             let mut state = broker.state();
             let state = &mut *state;
-            let session = state.sessions.get_mut(&self.id);
+            let session = state.sessions.get_mut(&self.client_id);
             let ours = session.filter(|session| {
                 let holder = session.connection.as_ref();
                 holder.is_some_and(|(number, _)| *number == self.number)
@@ -268,7 +268,7 @@ impl SimClient {
                     state.record.sent.entry(number).or_default().push(now);
                     let transfers = state.record.transfers.entry(number).or_default();
                     transfers.push(Transfer {
-                        client: self.id.clone(),
+                        client: self.client_id.clone(),
                         connection: self.number,
                         sent: now,
                         acknowledged: None,
@@ -296,7 +296,7 @@ impl SimClient {
                 RawPacket::Unsubscribe(unsubscribe) => {
                     let broker = Arc::clone(&self.broker);
                     let mut state = broker.state();
-                    let mut session = state.sessions.get_mut(&self.id);
+                    let mut session = state.sessions.get_mut(&self.client_id);
                     let codes = unsubscribe.filters.iter().map(|filter| {
                         let ended = session.as_mut().and_then(|it| it.filters.remove(filter));
                         ended.map_or(NO_SUBSCRIPTION_EXISTED, |_| 0)
@@ -304,7 +304,7 @@ impl SimClient {
                     let codes = codes.collect();
                     self.note(format_args!(
                         "ends {:?} for {}",
-                        unsubscribe.filters, self.id
+                        unsubscribe.filters, self.client_id
                     ));
                     self.put(&RawPacket::UnsubAck(RawSubAck {
                         id: unsubscribe.id,
@@ -317,12 +317,16 @@ impl SimClient {
                     // A DISCONNECT can change how long the session is kept (MQTT 5 §3.14.2.2.2).
                     for property in &properties {
                         if let RawProperty::SessionExpiry(seconds) = property
-                            && let Some(session) = self.broker.state().sessions.get_mut(&self.id)
+                            && let Some(session) =
+                                self.broker.state().sessions.get_mut(&self.client_id)
                         {
                             session.expiry = Duration::from_secs((*seconds).into());
                         }
                     }
-                    self.note(format_args!("hears {} say goodbye ({code:#04x})", self.id));
+                    self.note(format_args!(
+                        "hears {} say goodbye ({code:#04x})",
+                        self.client_id
+                    ));
                     self.ending = Some(Ending::Goodbye);
                 }
                 other => return Err(format!("no client may send {other:?}")),
@@ -335,7 +339,7 @@ impl SimClient {
         let broker = Arc::clone(&self.broker);
         let mut state = broker.state();
         let state = &mut *state;
-        let Some(session) = state.sessions.get_mut(&self.id) else {
+        let Some(session) = state.sessions.get_mut(&self.client_id) else {
             return;
         };
         let due = Instant::now() + state.policy.answers_after;
@@ -361,7 +365,7 @@ impl SimClient {
             at: Instant::now(),
             answered: due,
             connection: self.number,
-            client: self.id.clone(),
+            client: self.client_id.clone(),
             connected: state.record.opened[&self.number],
             expiry: expiry_of(publish),
             topic: publish.topic.clone(),
@@ -394,7 +398,7 @@ impl SimClient {
             session.unreleased.insert(publish.id, later);
         }
         if taken && at_once {
-            state.accept(publish, &self.id);
+            state.accept(publish, &self.client_id);
         }
         if let Some(BrokerRefusal::CodeThenClose(_)) = refusal {
             self.ending = Some(Ending::Closed);
@@ -408,18 +412,18 @@ impl SimClient {
         let broker = Arc::clone(&self.broker);
         let mut state = broker.state();
         let state = &mut *state;
-        let Some(session) = state.sessions.get_mut(&self.id) else {
+        let Some(session) = state.sessions.get_mut(&self.client_id) else {
             return;
         };
         if ack.kind == RawAckKind::PubRel {
             if let Some(Some(publish)) = session.unreleased.remove(&ack.id) {
-                state.accept(&publish, &self.id);
+                state.accept(&publish, &self.client_id);
             }
             self.put(&RawPacket::Ack(RawAck::new(RawAckKind::PubComp, ack.id, 0)));
             return;
         }
         if let Some(number) = session.answered(ack) {
-            self.note(format_args!("hears that {} has {number}", self.id));
+            self.note(format_args!("hears that {} has {number}", self.client_id));
             let mut transfers = state.record.transfers.entry(number).or_default().iter_mut();
             if let Some(open) =
                 transfers.find(|one| one.connection == self.number && one.acknowledged.is_none())
@@ -453,7 +457,7 @@ impl SimClient {
             self.ending = Some(Ending::Closed);
             return;
         }
-        let Some(session) = state.sessions.get_mut(&self.id) else {
+        let Some(session) = state.sessions.get_mut(&self.client_id) else {
             return;
         };
         let identifier = subscribe
@@ -497,7 +501,7 @@ impl SimClient {
         }
         self.note(format_args!(
             "answers {} for {:?} with {codes:x?}",
-            self.id, subscribe.filters
+            self.client_id, subscribe.filters
         ));
         self.put(&RawPacket::SubAck(RawSubAck {
             id: subscribe.id,
@@ -512,7 +516,10 @@ impl SimClient {
         let state = &mut *state;
         state.record.ended.insert(self.number, Instant::now());
         if outcome.as_ref().is_err_and(|why| why == SILENT) {
-            state.record.silent.push((Instant::now(), self.id.clone()));
+            state
+                .record
+                .silent
+                .push((Instant::now(), self.client_id.clone()));
         }
         let client_left = match (outcome, self.ending) {
             (Ok(()), Some(Ending::Goodbye)) => true,
@@ -520,9 +527,12 @@ impl SimClient {
             _ => false,
         };
         if client_left {
-            state.record.left.push((Instant::now(), self.id.clone()));
+            state
+                .record
+                .left
+                .push((Instant::now(), self.client_id.clone()));
         }
-        let session = state.sessions.get_mut(&self.id);
+        let session = state.sessions.get_mut(&self.client_id);
         let ours = session.filter(|session| {
             let holder = session.connection.as_ref();
             holder.is_some_and(|(number, _)| *number == self.number)
@@ -530,7 +540,7 @@ impl SimClient {
         if let Some(session) = ours {
             session.disconnect();
             if session.expiry.is_zero()
-                && let Some(session) = state.sessions.remove(&self.id)
+                && let Some(session) = state.sessions.remove(&self.client_id)
             {
                 session.end(&mut state.record);
             }
@@ -538,7 +548,7 @@ impl SimClient {
         if let Err(why) = outcome {
             self.note(format_args!(
                 "connection {} of {} ends: {why}",
-                self.number, self.id
+                self.number, self.client_id
             ));
         }
     }

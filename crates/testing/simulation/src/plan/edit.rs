@@ -119,12 +119,12 @@ impl Layout {
             }
             Edit::RenameSession => {
                 let id = choose([&route.source, &route.bindings[at].sink], choice)?
-                    .id
+                    .session_id
                     .clone();
                 for session in self.uses_of(&id) {
                     session.name.clone_from(&new);
                     if !declared && session.host == SOURCE {
-                        session.id.clone_from(&new);
+                        session.session_id.clone_from(&new);
                     } else if !declared {
                         *session = LayoutSession::new(&new, session.host);
                     }
@@ -168,7 +168,7 @@ impl Layout {
                 self.routes.extend(parts.into_iter().flatten());
             }
             Edit::ClientId if !declared => {
-                for session in self.uses_of(&old.routes[index].source.id) {
+                for session in self.uses_of(&old.routes[index].source.session_id) {
                     session.client_id.clone_from(&new);
                 }
             }
@@ -202,7 +202,7 @@ impl Layout {
         } else {
             let one = choose([own.source, binding.sink], choice)?;
             let other = choose(self.sessions().filter(|other| **other != one), choice)?.clone();
-            for (id, name) in [(one.id, other.name), (other.id, one.name)] {
+            for (id, name) in [(one.session_id, other.name), (other.session_id, one.name)] {
                 self.uses_of(&id)
                     .for_each(|session| session.name.clone_from(&name));
             }
@@ -218,7 +218,7 @@ impl Layout {
                 .chain([&mut route.source])
                 .chain(&mut route.moved_from)
         });
-        all.filter(move |session| session.id == id)
+        all.filter(move |session| session.session_id == id)
     }
 }
 

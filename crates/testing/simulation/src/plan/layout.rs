@@ -23,8 +23,8 @@ pub struct Layout {
 pub struct LayoutSession {
     /// Its name.
     pub name: String,
-    /// Its id.
-    pub id: String,
+    /// Its `id` in the file.
+    pub session_id: String,
     /// The host of its broker.
     pub host: &'static str,
     /// Its client id.
@@ -72,7 +72,7 @@ impl LayoutSession {
     pub fn new(name: &str, host: &'static str) -> Self {
         Self {
             name: name.to_owned(),
-            id: name.to_owned(),
+            session_id: name.to_owned(),
             host,
             client_id: name.to_owned(),
         }
@@ -92,7 +92,7 @@ impl LayoutBinding {
 
     /// The ids that its queue belongs to.
     pub fn queue(&self) -> LayoutQueue<'_> {
-        (&self.id, &self.sink.id)
+        (&self.id, &self.sink.session_id)
     }
 }
 
@@ -171,7 +171,7 @@ impl Layout {
     pub fn sessions(&self) -> impl Iterator<Item = &LayoutSession> {
         let sources = self.routes.iter().flat_map(LayoutRoute::sources);
         let all = sources.chain(self.bindings().map(|binding| &binding.sink));
-        let by_id: BTreeMap<_, _> = all.map(|session| (&session.id, session)).collect();
+        let by_id: BTreeMap<_, _> = all.map(|session| (&session.session_id, session)).collect();
         by_id.into_values()
     }
 
@@ -220,12 +220,15 @@ impl fmt::Display for Layout {
         let flag = |retired| if retired { ", retired" } else { "" };
         for LayoutSession {
             name,
-            id,
+            session_id,
             client_id,
             ..
         } in self.sessions()
         {
-            write!(f, "\n      session {name}: id {id}, client id {client_id}")?;
+            write!(
+                f,
+                "\n      session {name}: id {session_id}, client id {client_id}"
+            )?;
         }
         for route in &self.routes {
             let (name, source, retired) = (&route.name, &route.source.name, flag(route.retired));

@@ -44,7 +44,7 @@ impl MemorySink {
 
     fn offer(&self, outgoing: Message) -> Result<Answer, AdmissionError> {
         let LinkState::Up { limits, .. } = self.link() else {
-            return Err(AdmissionError::LinkDown);
+            return Err(AdmissionError::Unavailable);
         };
         let largest = self.broker.options().waiting.max_bytes;
         if let Some(refusal) = refused(&outgoing, limits, largest) {
