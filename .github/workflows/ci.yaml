@@ -10,7 +10,7 @@ permissions:
 
 jobs:
   checks:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     # The tests expect the brokers and the browser of Debian, and need namespaces.
     container:
       image: rust:1.100-bookworm
@@ -18,16 +18,16 @@ jobs:
       options: --privileged --init --volume /tmp
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: rustup component add clippy rustfmt
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-nextest,cargo-deny,mdbook,lychee
       # It installs RabbitMQ and SeaweedFS.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
@@ -35,9 +35,9 @@ jobs:
 
   # The tests with servers need Linux. These cover the journal with its syncs, and the demo runs the whole program.
   macos:
-    runs-on: macos-15
+    runs-on: macos-26
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: cargo test --locked --lib -p bridge-core -p bridge-files -p bridge-mqtt -p bridge-queue -p bridge-runtime -p bridge-trail
       - run: cargo run --locked -- demo

@@ -10,7 +10,7 @@ permissions:
 
 jobs:
   long:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     # The tests expect the brokers and the browser of Debian, and need namespaces.
     container:
       image: rust:1.100-bookworm
@@ -21,18 +21,18 @@ jobs:
       CARGO_INCREMENTAL: "0"
     steps:
       # The tests of an upgrade compile the previous release.
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
       - run: rustup component add clippy
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-nextest
       # It installs the newer brokers, Kubernetes and Compose.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
@@ -40,7 +40,7 @@ jobs:
       - run: cargo xtask long
       # Each failed run is a scenario. Correct it, or add it to the known failures.
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: failed-runs
           path: |

@@ -12,7 +12,7 @@ jobs:
     uses: ./.github/workflows/advisories.yaml
 
   build:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     # Debian has the cross compilers, and trying the package needs namespaces.
     container:
       image: rust:1.100-bookworm
@@ -20,14 +20,14 @@ jobs:
       options: --privileged --init --volume /tmp
     timeout-minutes: 300
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - name: The tag names the version
         run: grep --line-regexp "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
       - uses: taiki-e/install-action@v2
         with:
           tool: mdbook
       # It installs the brokers for the training of the program.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
@@ -48,17 +48,17 @@ jobs:
             "qemu-${pair%:*}" "target/${pair#*:}/dist/mqtt-bridge" journal verify --data-dir "crates/bridge/tests/releases/${GITHUB_REF_NAME#v}/alarms"
           done
       - run: mdbook build docs --dest-dir "$PWD/target/book"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: dist
           path: target/packages
-      - uses: actions/upload-pages-artifact@v3
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: target/book
 
   publish:
     needs: [advisories, build]
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     permissions:
       # These two are for the provenance.
       attestations: write
@@ -68,8 +68,8 @@ jobs:
     env:
       GH_TOKEN: ${{ github.token }}
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with:
           name: dist
           path: dist
@@ -95,11 +95,11 @@ jobs:
           done >pushed.sha256
         shell: bash
       - name: Provenance of the images and of the chart
-        uses: actions/attest-build-provenance@v2
+        uses: actions/attest-build-provenance@v4
         with:
           subject-checksums: pushed.sha256
       - name: Provenance of the files
-        uses: actions/attest-build-provenance@v2
+        uses: actions/attest-build-provenance@v4
         with:
           subject-path: dist/*
       - name: Archives, packages, checksums and lists of components
@@ -111,10 +111,10 @@ jobs:
   # In the settings of the repository, Pages must use Actions, and its environment must allow the tags `v*`.
   book:
     needs: publish
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     permissions:
       id-token: write
       pages: write
     environment: github-pages
     steps:
-      - uses: actions/deploy-pages@v4
+      - uses: actions/deploy-pages@v5
