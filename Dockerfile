@@ -3,7 +3,7 @@
 #   docker build -t mqtt-bridge:0.3.0 .
 #   docker run --read-only -v ./bridge.yaml:/etc/mqtt-bridge/bridge.yaml:ro -v mqtt-bridge:/var/lib/mqtt-bridge mqtt-bridge:0.3.0
 
-FROM rust:1.100-slim-bookworm AS build
+FROM rust:1.100-slim-trixie AS build
 # For librdkafka.
 RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates g++ libssl-dev make pkg-config
 WORKDIR /src

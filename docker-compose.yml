@@ -43,7 +43,7 @@ name: bridge
 
 services:
   plant:
-    image: eclipse-mosquitto:2.0
+    image: eclipse-mosquitto:2.1-alpine
     user: "1883:1883"
     read_only: true
     cap_drop: [ALL]
@@ -61,7 +61,7 @@ services:
     restart: unless-stopped
 
   cloud:
-    image: eclipse-mosquitto:2.0
+    image: eclipse-mosquitto:2.1-alpine
     user: "1883:1883"
     read_only: true
     cap_drop: [ALL]
@@ -76,6 +76,7 @@ services:
 
   # Stores the lease, which decides which replica connects the exclusive session.
   lease:
+    # A new major version cannot read the data in the volume.
     image: postgres:17-alpine
     environment:
       POSTGRES_USER: bridge
@@ -155,7 +156,7 @@ services:
 
   # Only with `--profile monitoring`. Alerts are shown at http://127.0.0.1:9095/alerts.
   prometheus:
-    image: prom/prometheus:v3.5.0
+    image: prom/prometheus:v3.17.0
     profiles: [monitoring]
     read_only: true
     cap_drop: [ALL]
@@ -170,7 +171,7 @@ services:
 
   # The dashboard is at http://127.0.0.1:3000/d/bridge.
   grafana:
-    image: grafana/grafana:12.1.0
+    image: grafana/grafana:13.4.1
     profiles: [monitoring]
     read_only: true
     tmpfs: ["/tmp", "/var/lib/grafana:uid=472"]

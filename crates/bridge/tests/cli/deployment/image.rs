@@ -22,7 +22,7 @@ fn the_image_is_built_with_the_oldest_rust_that_the_workspace_takes_and_keeps_no
     let version = env!("CARGO_PKG_RUST_VERSION");
     let stages = instructions("FROM");
     assert_eq!(stages[1..], ["scratch AS files", "scratch"]);
-    assert_eq!(stages[0], format!("rust:{version}-slim-bookworm AS build"));
+    assert_eq!(stages[0], format!("rust:{version}-slim-trixie AS build"));
     for copied in &instructions("COPY")[1..] {
         let is_collected = copied.starts_with("--from=files ") || copied == "--from=build /out/ /";
         assert!(is_collected, "{copied}");
