@@ -1,5 +1,5 @@
 # Sends telemetry to Kafka, and reads commands from it. A build from the sources needs `--features kafka`.
-# The recipe docs/src/to-kafka.md explains it. Fields in comments show their default, or an example.
+# The recipe docs/src/kafka.md explains it. Fields in comments show their default, or an example.
 bridge: { id: plant-7 }
 data_dir: ./kafka-data
 archive: { keep: 24h }    # for `find --text` and `resend`

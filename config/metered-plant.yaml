@@ -1,5 +1,5 @@
 # Sends only changed readings over a metered line, in compressed bundles. metered-cloud.yaml unpacks them.
-# The recipe docs/src/metered-line.md explains both.
+# The recipe docs/src/lines.md explains both.
 bridge: { id: plant-7 }
 data_dir: ./metered-plant-data
 archive: { keep: 24h }    # for `find --text` and `resend`

@@ -1,5 +1,5 @@
 # Inserts each reading as a row into PostgreSQL. `mqtt-bridge check --connect` prints a CREATE TABLE; adjust its types.
-# The recipe docs/src/to-postgres.md explains it. Fields in comments show their default, or an example.
+# The recipe docs/src/postgres.md explains it. Fields in comments show their default, or an example.
 bridge: { id: plant-7 }
 data_dir: ./postgres-data
 archive: { keep: 24h }    # for `find --text` and `resend`

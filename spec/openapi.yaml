@@ -2694,7 +2694,7 @@ components:
           description: The routes that it affects.
         runbook:
           type: string
-          description: The name of the section in the chapter "Alerts" of the book.
+          description: The name of the section in the chapter "What is wrong?" of the book.
         sessions:
           type: array
           items:
@@ -3842,7 +3842,7 @@ components:
                 description: The routes that it affects.
               runbook:
                 type: string
-                description: The name of the section in the chapter "Alerts" of the book.
+                description: The name of the section in the chapter "What is wrong?" of the book.
               sessions:
                 type: array
                 items:

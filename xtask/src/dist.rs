@@ -256,6 +256,7 @@ fn files(build: &Build, documents: &[(String, Vec<u8>)], licences: &str) -> Resu
     files.file("LICENSE", licences)?;
     // The README links to these.
     files.copy(&root().join("docs/src"), "docs/src")?;
+    files.copy(&root().join("docs/dev"), "docs/dev")?;
     files.copy(&root().join("config"), "config")?;
     for (path, bytes) in documents {
         files.file(path, bytes)?;

@@ -32,6 +32,8 @@ pub(crate) fn run() -> Result<()> {
     report.run(TaskStep::new("book", "mdbook", "build docs --dest-dir").args([&book]))?;
     let links = "--offline --include-fragments --no-progress --exclude-path 404.html";
     report.run(TaskStep::new("links", "lychee", links).args([&book]))?;
+    let pages = "README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md docs/dev".split(' ');
+    report.run(TaskStep::new("other links", "lychee", links).args(pages))?;
     // `--all-targets` would leave out the test programs that need servers. With the profile `test`,
     // clippy reads the unit tests too.
     let clippy = "clippy --workspace --all-features --locked --keep-going --profile test \

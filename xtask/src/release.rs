@@ -29,7 +29,7 @@ const WITH_VERSION: [(&str, &str); 15] = [
     ("config/helm/mqtt-bridge/Chart.yaml", "\nversion: \""),
     ("config/helm/mqtt-bridge/Chart.yaml", "\nappVersion: \""),
     ("config/helm/mqtt-bridge/values.yaml", "mqtt-bridge:"),
-    ("docs/src/conditions.md", "bridge plant-7 "),
+    ("docs/src/alerts.md", "bridge plant-7 "),
     ("docs/src/ecs.md", "mqtt-bridge:"),
     ("docs/src/events.md", "\"version\": \""),
     ("docs/src/introduction.md", "The book describes version "),

@@ -268,7 +268,7 @@ fn only_the_service_knows_the_plugins() {
 fn each_invariant_has_a_test_with_real_brokers_in_the_gate() {
     let files = sources(&root().join("crates/bridge/tests/e2e")).into_values();
     let tests: Vec<_> = files.flat_map(|it| it.tests_of_the_gate).collect();
-    let page = fs::read_to_string(root().join("docs/src/invariants.md")).unwrap();
+    let page = fs::read_to_string(root().join("docs/dev/invariants.md")).unwrap();
     let numbers = page.split("**I").skip(1).map(|rest| &rest[..2]);
     let untested = numbers.filter(|it| !tests.iter().any(|name| name.contains(&format!("i{it}_"))));
     assert_eq!(untested.collect::<Vec<_>>(), [""; 0]);

@@ -1,5 +1,5 @@
 //! Bundles: many messages, compressed, in the payload of one. `docs/src/bundles.md` has the format as
-//! a byte table, and `docs/src/design-delivery.md#bundles` the design.
+//! a byte table, and `docs/dev/design-delivery.md#bundles` the design.
 
 use std::time::Duration;
 

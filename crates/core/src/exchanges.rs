@@ -1,5 +1,5 @@
 //! The state of unfinished QoS 2 exchanges, which a store keeps with its messages (I39). For the
-//! design see `docs/src/design-mqtt.md#the-exchanges-of-qos-2`.
+//! design see `docs/dev/design-mqtt.md#the-exchanges-of-qos-2`.
 //!
 //! Each change is durable before the packet that follows from it:
 //!

@@ -1,5 +1,5 @@
 //! The memory budget, and the share of it that each part of the bridge gets (I34). For the design see
-//! `docs/src/design-storage.md#the-memory-budget`.
+//! `docs/dev/design-storage.md#the-memory-budget`.
 
 const MIB: u64 = 1 << 20;
 /// The bytes of one message at one binding in the index of a store.

@@ -1,5 +1,5 @@
 //! The contract of a store for what the bridge knows about itself. For the design see
-//! `docs/src/design-storage.md#the-journal`.
+//! `docs/dev/design-storage.md#the-journal`.
 
 pub(crate) mod document;
 

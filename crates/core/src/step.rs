@@ -1,5 +1,5 @@
 //! The contract of a step: one thing that is done to a message on its way. For the design see
-//! `docs/src/design-steps.md`.
+//! `docs/dev/design-steps.md`.
 
 use std::any::Any;
 use std::cell::{Cell, OnceCell};

@@ -1,5 +1,5 @@
 //! The one template language for topics, paths, keys, headers and columns. For the design see
-//! `docs/src/design-changes.md#templates`.
+//! `docs/dev/design-changes.md#templates`.
 
 mod filter;
 mod parse;

@@ -1,5 +1,5 @@
 //! Records who changed or read what, and with which result: in the log and in the trail. For the
-//! design see `docs/src/design-operators.md#access`.
+//! design see `docs/dev/design-operators.md#access`.
 //!
 //! An action is recorded before it begins and after it has ended, so that a crash in between leaves a
 //! trace. Each action that has begun gets exactly one end, even if its client disconnects. The target

@@ -1,5 +1,5 @@
 //! Lets a replica pass a call to the others, through a document in the database that they share. For
-//! the design see `docs/src/design-replicas.md#one-address`.
+//! the design see `docs/dev/design-replicas.md#one-address`.
 //!
 //! ```text
 //!   caller     writes the call ─────────► waits ─────────────────► removes the call

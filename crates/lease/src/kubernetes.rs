@@ -1,5 +1,5 @@
 //! A lease in a `Lease` object of Kubernetes. For the design see
-//! `docs/src/design-replicas.md#the-lease-in-kubernetes`.
+//! `docs/dev/design-replicas.md#the-lease-in-kubernetes`.
 //!
 //! Each change reads the object, and writes it back with its `resourceVersion`. The API server
 //! refuses the write if the object has changed in between. No time in the object decides anything:

@@ -1,5 +1,5 @@
 //! The bytes of the journal: a segment is a header and frames, and each frame contains one record.
-//! The chapter `journal-format.md` of the book describes the same format.
+//! The page `docs/dev/journal-format.md` describes the same format.
 
 pub(crate) mod frame;
 pub(crate) mod record;

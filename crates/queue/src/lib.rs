@@ -12,7 +12,7 @@
 //! read ─► index ─► reader ─► frames
 //! ```
 //!
-//! The chapter `docs/src/journal-format.md` of the book describes the format on disk.
+//! The page `docs/dev/journal-format.md` describes the format on disk.
 //!
 //! ```
 //! use std::sync::Arc;

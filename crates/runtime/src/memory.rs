@@ -1,5 +1,5 @@
 //! Divides the memory budget among the sources and the bindings (I34). For the design see
-//! `docs/src/design-storage.md#the-memory-budget`.
+//! `docs/dev/design-storage.md#the-memory-budget`.
 //!
 //! Sources get equal shares. That would not work for bindings: there may be a thousand, of which one
 //! is busy. So each binding has a guaranteed share, and borrows from a [pool](MemoryPool) beyond it.

@@ -70,7 +70,7 @@ pub struct ServiceFacts {
 }
 
 /// What the service knows of a replica that leaves its group. For the design see
-/// `docs/src/design-replicas.md#leaving-a-group`.
+/// `docs/dev/design-replicas.md#leaving-a-group`.
 #[derive(Debug, Clone, Copy)]
 pub struct LeaveFacts {
     /// Whether the routes are retired by now.

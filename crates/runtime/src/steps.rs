@@ -1,5 +1,5 @@
 //! Runs the steps of a route and of its bindings on one message. For the design see
-//! `docs/src/design-steps.md#where-steps-run`.
+//! `docs/dev/design-steps.md#where-steps-run`.
 
 mod device_faults;
 mod durable;

@@ -1,6 +1,6 @@
 //! The configuration file as a whole: its top level, and the rules between its parts. The other
 //! settings are declared in the crates that use them. For the design see
-//! `docs/src/design-changes.md#reading-the-file`.
+//! `docs/dev/design-changes.md#reading-the-file`.
 
 mod archive;
 mod data_dir;

@@ -4,7 +4,7 @@ use std::{env, fs, io, path::PathBuf};
 
 fn main() -> io::Result<()> {
     for name in ["write-a-transport", "write-a-step"] {
-        let path = format!("../../../docs/src/{name}.md");
+        let path = format!("../../../docs/dev/{name}.md");
         println!("cargo::rerun-if-changed={path}");
         let chapter = fs::read_to_string(path)?;
         let blocks = chapter.split("```").skip(1).step_by(2);

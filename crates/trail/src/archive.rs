@@ -1,5 +1,5 @@
 //! The archive: each received message as it came, in the blocks and the storages of the trail. For
-//! the design see `docs/src/design-storage.md#the-archive`.
+//! the design see `docs/dev/design-storage.md#the-archive`.
 
 mod erase;
 mod scan;

@@ -1,5 +1,5 @@
 //! The settings for auditors. For the design see
-//! `docs/src/design-storage.md#evidence-for-an-auditor`.
+//! `docs/dev/design-storage.md#evidence-for-an-auditor`.
 
 use std::path::PathBuf;
 

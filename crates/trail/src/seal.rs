@@ -1,5 +1,5 @@
 //! What the trail records about the archive, so that its chain and its signature cover the archive
-//! too. For the design see `docs/src/design-storage.md#the-trail-covers-the-archive`.
+//! too. For the design see `docs/dev/design-storage.md#the-trail-covers-the-archive`.
 //!
 //! | record | encoding |
 //! |---|---|

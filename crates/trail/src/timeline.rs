@@ -2,7 +2,7 @@
 //!
 //! Both are events of the chain, so they last as long as the trail. The times without a running
 //! bridge have no event: they are the gaps between the runs. For the design see
-//! `docs/src/design-operators.md#incidents-and-counts`.
+//! `docs/dev/design-operators.md#incidents-and-counts`.
 
 use std::time::Duration;
 

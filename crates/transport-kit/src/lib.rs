@@ -11,9 +11,9 @@
 //!
 //! The service knows every transport only as a [`TransportProvider`], and every session only as a
 //! [`Session`]. The kit implements both for a [`Transport`]; MQTT implements them itself, because
-//! its sessions need more rules. For the design see `docs/src/design-transports.md#the-kit`.
+//! its sessions need more rules. For the design see `docs/dev/design-transports.md#the-kit`.
 //!
-//! The chapter "Write a transport" of the book has a complete example.
+//! The page `docs/dev/write-a-transport.md` has a complete example.
 
 pub mod headers;
 

@@ -7,7 +7,7 @@
 //!
 //! The connection of a reader can also publish: see [`MqttReader::writer`]. It stays open until the
 //! reader and its writers are closed. For the design see
-//! `docs/src/design-mqtt.md#one-connection-for-both-directions`.
+//! `docs/dev/design-mqtt.md#one-connection-for-both-directions`.
 
 mod ack;
 mod deletion;

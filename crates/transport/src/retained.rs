@@ -1,5 +1,5 @@
 //! Keeps the retained messages of two-way routes from going back to the broker that they came from. For the
-//! design see `docs/src/design-mqtt.md#two-way-routes`.
+//! design see `docs/dev/design-mqtt.md#two-way-routes`.
 
 pub(crate) mod echoes;
 mod marks;

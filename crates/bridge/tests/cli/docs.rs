@@ -11,11 +11,13 @@ fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }
 
-/// The README, the comparison with the tests of Mosquitto, and every chapter of the book, as (name, text).
+/// The README, every chapter of the book, and every page for contributors, as (name, text).
 fn pages() -> Vec<(String, String)> {
-    let chapters = std::fs::read_dir(root().join("docs/src")).unwrap();
-    let mut pages: Vec<PathBuf> = chapters.map(|entry| entry.unwrap().path()).collect();
-    pages.extend(["README.md", "docs/mosquitto-tests.md"].map(|page| root().join(page)));
+    let mut pages = vec![root().join("README.md")];
+    for folder in ["docs/src", "docs/dev"] {
+        let entries = std::fs::read_dir(root().join(folder)).unwrap();
+        pages.extend(entries.map(|entry| entry.unwrap().path()));
+    }
     pages.retain(|page| page.extension().is_some_and(|extension| extension == "md"));
     pages
         .into_iter()
@@ -47,7 +49,7 @@ fn blocks(text: &str, language: &str) -> Vec<String> {
 fn bridge(arguments: &[&str], folder: &Path) -> Output {
     Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"))
         .args(arguments)
-        // The chapter on growth has one file for several bridges.
+        // The chapter on replicas has one file for several bridges.
         .env("PART", "north")
         .env("GATEWAY", "north")
         // The chapter on ECS has its secrets in variables.
@@ -118,14 +120,19 @@ fn every_command_that_is_shown_exists() {
 
 #[test]
 fn every_chapter_is_in_the_summary_and_every_link_leads_somewhere() {
-    let summary = std::fs::read_to_string(root().join("docs/src/SUMMARY.md")).unwrap();
     for (page, text) in pages() {
         let path = PathBuf::from(&page);
         let file = path.file_name().unwrap().to_str().unwrap().to_owned();
-        if !["SUMMARY.md", "README.md", "mosquitto-tests.md"].contains(&file.as_str()) {
+        if !["SUMMARY.md", "README.md"].contains(&file.as_str()) {
+            let index = if path.parent().unwrap().ends_with("docs/dev") {
+                "README.md"
+            } else {
+                "SUMMARY.md"
+            };
+            let listed = std::fs::read_to_string(path.with_file_name(index)).unwrap();
             assert!(
-                summary.contains(&format!("({file})")),
-                "{file} is not in SUMMARY.md"
+                listed.contains(&format!("({file})")),
+                "{file} is not in {index}"
             );
         }
         for link in text
@@ -242,7 +249,7 @@ fn every_event_of_the_log_is_explained() {
 
 #[test]
 fn every_folder_is_explained_to_contributors() {
-    let page = std::fs::read_to_string(root().join("docs/src/code-map.md")).unwrap();
+    let page = std::fs::read_to_string(root().join("docs/dev/code-map.md")).unwrap();
     let groups =
         ["plugins", "support", "testing", "tools"].map(|it| root().join("crates").join(it));
     for parent in [root(), root().join("crates")].into_iter().chain(groups) {
@@ -274,7 +281,7 @@ fn rust_below(folder: &Path) -> String {
 
 #[test]
 fn every_test_that_a_page_names_exists() {
-    let pages = ["README.md", "docs/mosquitto-tests.md"];
+    let pages = ["README.md", "docs/dev/mosquitto-tests.md"];
     let pages = pages.map(|page| std::fs::read_to_string(root().join(page)).unwrap());
     let lines = pages.iter().flat_map(|page| page.lines());
     let quoted = lines.flat_map(|line| line.split('`').skip(1).step_by(2));

@@ -137,11 +137,10 @@ fn each_scenario_can_be_read_and_each_known_failure_is_in_the_book() {
 }
 
 fn assert_is_in_the_book(scenario: &str) {
-    let page = include_str!("../../../../docs/src/guarantees.md");
-    let (_, known) = page.split_once("## Known failures").unwrap();
+    let known = include_str!("../../../../docs/src/known-failures.md");
     assert!(
         known.contains(&format!("`{scenario}.txt`")),
-        "name `{scenario}.txt` under \"Known failures\" in docs/src/guarantees.md"
+        "name `{scenario}.txt` in docs/src/known-failures.md"
     );
 }
 
@@ -160,7 +159,7 @@ fn each_known_failure_still_fails() {
         (!fails).then(|| {
             format!(
                 "{name}.txt no longer fails as it says. If the defect is corrected, move the file out \
-                 of {KNOWN_FAILURES}, and remove its line `fails with` and its entry in docs/src/guarantees.md"
+                 of {KNOWN_FAILURES}, and remove its line `fails with` and its entry in docs/src/known-failures.md"
             )
         })
     });

@@ -74,7 +74,7 @@ async fn two_way_sync_shows_each_message_once_at_each_broker() {
 
 #[tokio::test]
 async fn readings_become_rows_in_postgresql_and_a_bad_one_a_dead_letter() {
-    const PAGE: &str = "docs/src/to-postgres.md";
+    const PAGE: &str = "docs/src/postgres.md";
     let (plant, mut database) = tokio::join!(Mosquitto::start(), Postgres::start());
     database.require_no_password().await;
     let tables = blocks(PAGE, "sql").concat();
@@ -226,7 +226,7 @@ async fn a_metered_line_carries_every_change_in_a_tenth_of_the_bytes_of_the_read
         }
     }
     publish(&plant, &readings).await;
-    publish_as_in("docs/src/metered-line.md", &[&plant]).await;
+    publish_as_in("docs/src/lines.md", &[&plant]).await;
     changes.push(r#"plants/7/sensors/boiler {"value": 21.5, "time": 1700000000123}"#.to_owned());
 
     assert_eq!(next(&mut reader, changes.len()).await, changes);

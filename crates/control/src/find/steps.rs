@@ -1,4 +1,4 @@
-//! What the steps make of archived messages. For the design see `docs/src/design-operators.md#redrive-and-resend`.
+//! What the steps make of archived messages. For the design see `docs/dev/design-operators.md#redrive-and-resend`.
 //!
 //! The bridge does not keep what it has sent, only its digest. So the present steps run on the original, and a
 //! result with the digest of the trail is what was sent.

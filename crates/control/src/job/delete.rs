@@ -1,5 +1,5 @@
 //! Deletes messages everywhere: from queues, dead letters, the archive, and the files or tables
-//! behind them. For the design see `docs/src/design-operators.md#delete`.
+//! behind them. For the design see `docs/dev/design-operators.md#delete`.
 //!
 //! ```text
 //! count   archive ─► its matches ─► the store: matches, and what was made from those ─► their originals

@@ -1,5 +1,5 @@
 //! Sending messages of the archive to one binding again, through its present steps. For the design
-//! see `docs/src/design-storage.md#the-archive`.
+//! see `docs/dev/design-storage.md#the-archive`.
 //!
 //! ```text
 //!   reader thread: archive ─► selection ─► steps ─┐ a few messages at a time

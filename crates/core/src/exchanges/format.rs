@@ -1,4 +1,4 @@
-//! The records of exchanges as bytes. `docs/src/journal-format.md` has the table.
+//! The records of exchanges as bytes. `docs/dev/journal-format.md` has the table.
 
 use super::{
     ChangeNumber, ExchangeId, ExchangeTable, QueueDigest, RecordKind, SentRecord, SentStage,

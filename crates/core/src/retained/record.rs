@@ -1,5 +1,5 @@
 //! What the bridge records about the retained message of one topic at one session. For the design
-//! see `docs/src/design-mqtt.md#retained-messages`.
+//! see `docs/dev/design-mqtt.md#retained-messages`.
 
 use std::num::NonZeroU64;
 

@@ -1,5 +1,5 @@
 //! The records of all retained topics, in memory. For the design see
-//! `docs/src/design-mqtt.md#retained-messages`.
+//! `docs/dev/design-mqtt.md#retained-messages`.
 //!
 //! Bindings and sessions change the records, and the store writes the changes.
 //!

@@ -37,7 +37,7 @@ pub struct ConditionView {
     pub text: String,
     /// What an operator can do.
     pub remedy: String,
-    /// The name of the section in the chapter "Alerts" of the book.
+    /// The name of the section in the chapter "What is wrong?" of the book.
     pub runbook: String,
     /// The sessions that it is about.
     pub sessions: Vec<String>,

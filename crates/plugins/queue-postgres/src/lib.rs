@@ -13,7 +13,7 @@
 //!
 //! The trail of all replicas is in the same database: see [`PostgresTrail`].
 //!
-//! The chapter `docs/src/shared-queue.md` of the book says how to use it, and `sql/migrations` has the tables.
+//! The chapter `docs/src/scale-out.md` of the book says how to use it, and `sql/migrations` has the tables.
 
 mod database;
 mod note;

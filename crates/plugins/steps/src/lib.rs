@@ -1,5 +1,5 @@
 //! The steps that come with the bridge. For their use see `docs/src/steps.md`, and for the design
-//! `docs/src/design-steps.md#expressions`.
+//! `docs/dev/design-steps.md#expressions`.
 //!
 //! [`Filter`], [`Transform`] and [`Split`] run a jq expression. [`OnChange`], [`Sampler`] and [`Dedupe`]
 //! drop repeats. [`Decode`], [`Validate`] and [`InfluxLine`] read and write formats. [`OwnTime`] names the time

@@ -1,4 +1,4 @@
-//! Tables that an expression reads with `lookup`. For the design see `docs/src/design-steps.md#tables`.
+//! Tables that an expression reads with `lookup`. For the design see `docs/dev/design-steps.md#tables`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

@@ -1,5 +1,5 @@
 //! RabbitMQ (AMQP 0-9-1) as a destination and as a source. For the design see
-//! `docs/src/design-transports.md#what-each-transport-adds`.
+//! `docs/dev/design-transports.md#what-each-transport-adds`.
 //!
 //! A binding publishes to an exchange, and a message is delivered when it is confirmed and not
 //! returned. A route reads from queues. The bridge declares nothing, and never rejects or requeues a

@@ -1,5 +1,5 @@
 //! Keeps the idempotency keys of settled messages across restarts. For the design see
-//! `docs/src/design-transports.md#http`.
+//! `docs/dev/design-transports.md#http`.
 //!
 //! The keys are in a ring of small documents, because a [`StateStore`] can only replace a whole
 //! document. The first line of a document is its number, which grows for ever. Each further line is

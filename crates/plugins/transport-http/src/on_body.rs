@@ -1,5 +1,5 @@
 //! Reads the verdicts from the body of a response with a status 2xx. For the design see
-//! `docs/src/design-transports.md#http`.
+//! `docs/dev/design-transports.md#http`.
 
 use std::fmt;
 use std::io::ErrorKind;

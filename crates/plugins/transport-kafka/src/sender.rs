@@ -1,4 +1,4 @@
-//! Produces records. For the design see `docs/src/design-transports.md#kafka`.
+//! Produces records. For the design see `docs/dev/design-transports.md#kafka`.
 //!
 //! A call has the records of one topic. Healthy topics share one producer, and their calls follow each
 //! other without waiting. A refused batch stops that producer; the other topics go on with a new one.

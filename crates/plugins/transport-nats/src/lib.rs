@@ -1,5 +1,5 @@
 //! NATS JetStream as a destination and as a source. It needs NATS 2.9 or later. For the design see
-//! `docs/src/design-transports.md#what-each-transport-adds`.
+//! `docs/dev/design-transports.md#what-each-transport-adds`.
 //!
 //! A message is delivered when a stream has acknowledged it. A route reads with one durable pull
 //! consumer for each filter and stream. The bridge creates no streams, and never gives up a message (I19).

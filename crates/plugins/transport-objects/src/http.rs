@@ -1,5 +1,5 @@
 //! The HTTP client that `object_store` uses. It has the TLS settings, the proxy and the timeouts of
-//! the session. For the design see `docs/src/design-transports.md#the-network`.
+//! the session. For the design see `docs/dev/design-transports.md#the-network`.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,5 +1,5 @@
 //! Tables of PostgreSQL as destinations: each message becomes one row. For the design see
-//! `docs/src/design-transports.md#postgresql`.
+//! `docs/dev/design-transports.md#postgresql`.
 //!
 //! A value is always a parameter of the statement, and the database converts it to the type of its
 //! column. The bridge never creates or changes a table.

@@ -1,5 +1,5 @@
 //! How the disk space of the journal is divided. This module only calculates. For the design see
-//! `docs/src/design-storage.md#the-disk-budget`.
+//! `docs/dev/design-storage.md#the-disk-budget`.
 //!
 //! ```text
 //! ├─ reserve, open segments ─┼────────────────────── usable space ──────────────────────┤

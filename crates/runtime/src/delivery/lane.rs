@@ -13,7 +13,7 @@
 //!
 //! The lane keeps the messages and their [order](crate::delivery::order), and carries out what its
 //! [policies](crate::delivery::policy) decide. For the design see
-//! `docs/src/design-delivery.md`.
+//! `docs/dev/design-delivery.md`.
 
 mod buffering;
 mod config;

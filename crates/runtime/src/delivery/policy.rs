@@ -9,7 +9,7 @@
 //! | whether the store has room | [`StoreBounds`] |
 //! | whether the memory has room | [`MessageMemory`], [`KeyMemory`] |
 //!
-//! For the design see `docs/src/design-delivery.md#the-lane-and-its-policies`.
+//! For the design see `docs/dev/design-delivery.md#the-lane-and-its-policies`.
 
 mod blame;
 mod bounds;

@@ -1,6 +1,6 @@
 //! The store as bindings and operators see it: a queue has the name of its binding, and includes
 //! the queues that were reassigned to it. Nothing is copied. For the design see
-//! `docs/src/design-changes.md#changes-are-declared`.
+//! `docs/dev/design-changes.md#changes-are-declared`.
 
 mod names;
 mod record;

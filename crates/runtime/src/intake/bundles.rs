@@ -1,5 +1,5 @@
 //! Turns a bundle into deliveries of its messages, for the routes with `from.unpack`. For the
-//! design see `docs/src/design-delivery.md#bundles`.
+//! design see `docs/dev/design-delivery.md#bundles`.
 
 use std::iter::Zip;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
 //! Restores the retained messages of a destination that has lost its state, by asking the source to
-//! send them again. For the design see `docs/src/design-mqtt.md#retained-messages`.
+//! send them again. For the design see `docs/dev/design-mqtt.md#retained-messages`.
 
 mod record;
 mod save_interval;

@@ -1,5 +1,5 @@
 //! The progress of retired routes and bindings, and of routes that move to another session. For the
-//! design see `docs/src/design-changes.md#retiring-and-moving`.
+//! design see `docs/dev/design-changes.md#retiring-and-moving`.
 //!
 //! New messages never wait for an old backlog. Two rules keep the destination's retained messages
 //! correct. An old message loses its retain flag if a newer one is known. At the end, the retained

@@ -1,5 +1,5 @@
 //! Decides when the messages of a source are written and synced, so that it does not wait (I31).
-//! For the design see `docs/src/design-delivery.md#when-a-message-is-written`.
+//! For the design see `docs/dev/design-delivery.md#when-a-message-is-written`.
 //!
 //! A source sends only one window of messages beyond the oldest that is not acknowledged. The
 //! window is unknown and can be small, so the age of messages is not enough: with a window of 20

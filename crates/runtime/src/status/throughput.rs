@@ -1,5 +1,5 @@
 //! Finds the window or the rate that limits a backlog. For the design see
-//! `docs/src/design-operators.md#conditions`.
+//! `docs/dev/design-operators.md#conditions`.
 //!
 //! A window is also full if the bandwidth is low or the destination is slow, and a larger one would not
 //! help then. But it cannot carry more than its size in each round trip (Little's law). So a window is

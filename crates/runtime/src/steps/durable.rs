@@ -1,5 +1,5 @@
 //! The state that the steps of one route keep across restarts. For the design see
-//! `docs/src/design-steps.md#durable-state`.
+//! `docs/dev/design-steps.md#durable-state`.
 
 mod result;
 

@@ -6,7 +6,7 @@
 //!   store, lease, file, certificates ─► symptoms┘
 //! ```
 //!
-//! For the design see `docs/src/design-operators.md#conditions`.
+//! For the design see `docs/dev/design-operators.md#conditions`.
 
 mod condition_type;
 mod list;

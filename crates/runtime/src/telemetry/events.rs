@@ -1,4 +1,4 @@
-//! The bridge's own events as a source. For the design see `docs/src/design-operators.md#events`.
+//! The bridge's own events as a source. For the design see `docs/dev/design-operators.md#events`.
 //!
 //! | topic | message |
 //! |---|---|

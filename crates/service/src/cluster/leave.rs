@@ -1,5 +1,5 @@
 //! A replica leaves its `$share` group: it runs its file as if the routes had `retired: true`. For
-//! the design see `docs/src/design-replicas.md#leaving-a-group`.
+//! the design see `docs/dev/design-replicas.md#leaving-a-group`.
 
 use bridge_core::Name;
 use bridge_runtime::RouteSpec;

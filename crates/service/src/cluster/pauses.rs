@@ -1,5 +1,5 @@
 //! Lets a pause hold for both replicas of a pair without a shared queue. For the design see
-//! `docs/src/design-replicas.md#the-lease`.
+//! `docs/dev/design-replicas.md#the-lease`.
 //!
 //! The pauses are kept beside the lease. Each replica reads them regularly, and once more before its
 //! exclusive sessions connect.

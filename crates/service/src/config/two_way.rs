@@ -1,5 +1,5 @@
 //! Routes in opposite directions: sets No Local where a message would come back, and finds what
-//! this means for the other routes of a session. See `docs/src/design-mqtt.md#two-way-routes`.
+//! this means for the other routes of a session. See `docs/dev/design-mqtt.md#two-way-routes`.
 //!
 //! Two bindings are a two-way pair if they connect the same two sessions in opposite directions,
 //! and would send a message back and forth for ever. `direction: both` only adds a route before

@@ -1,5 +1,5 @@
 //! Drains a source for the routes that are retired, or have moved to another session. For the
-//! design see `docs/src/design-changes.md#retiring-and-moving`.
+//! design see `docs/dev/design-changes.md#retiring-and-moving`.
 
 use std::sync::Arc;
 use std::time::Duration;

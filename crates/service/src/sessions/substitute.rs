@@ -1,5 +1,5 @@
 //! Drains the session of a member of a `$share` group that stays away. For the design see
-//! `docs/src/design-replicas.md#members-that-come-and-go`.
+//! `docs/dev/design-replicas.md#members-that-come-and-go`.
 //!
 //! The absent member may still run, and may only have lost its database. A broker has no fence, so
 //! each step is harmless in that case too:

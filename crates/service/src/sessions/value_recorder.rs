@@ -1,7 +1,7 @@
 //! Records the retained messages of two-way routes while another bridge keeps the brokers equal.
 //!
 //! The first start then knows at which broker a value has changed since, as after a restart. For
-//! the design see `docs/src/design-mqtt.md#two-way-routes`.
+//! the design see `docs/dev/design-mqtt.md#two-way-routes`.
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -1,5 +1,5 @@
 //! The disk budget: how much of the volume with the data folder the journal, the trail and the
-//! archive may take (I34). For the design see `docs/src/design-storage.md#the-disk-budget`.
+//! archive may take (I34). For the design see `docs/dev/design-storage.md#the-disk-budget`.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;

@@ -5,7 +5,7 @@
 //! process, which has a lease of its own. If the process does not return, another replica takes
 //! them over. If it returns after all, or the database goes back in time, the queues are opened
 //! again under the running routes. For the design see
-//! `docs/src/design-replicas.md#the-queue-in-postgresql`.
+//! `docs/dev/design-replicas.md#the-queue-in-postgresql`.
 
 mod adoption;
 mod fencing;

@@ -2,7 +2,7 @@
 //!
 //! A setting is a documented field of a struct that derives `Deserialize` and `JsonSchema`, in the
 //! crate that uses it. This crate knows no setting of the bridge, no transport and no store. For the
-//! design see `docs/src/design-changes.md#reading-the-file`.
+//! design see `docs/dev/design-changes.md#reading-the-file`.
 //!
 //! ```text
 //!   Source ──► YAML tree ──► walk, along the Schema ──► serde ──► struct ──► rules

@@ -1,4 +1,4 @@
-//! Which fields take their value from outside of the file. For the design see `docs/src/design-changes.md#applying-a-change`.
+//! Which fields take their value from outside of the file. For the design see `docs/dev/design-changes.md#applying-a-change`.
 
 use std::collections::BTreeSet;
 use std::fmt;

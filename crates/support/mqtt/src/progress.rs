@@ -1,5 +1,5 @@
 //! Tracks how far the broker has read a connection, and derives the deadlines from that. For the
-//! design see `docs/src/design-mqtt.md#deadlines`.
+//! design see `docs/dev/design-mqtt.md#deadlines`.
 //!
 //! Written bytes may wait in buffers for a long time. Only an answer confirms that the broker has
 //! read a request, and so everything before it. A request is a PINGREQ, a PUBREL, or a PUBLISH of

@@ -1,5 +1,5 @@
 //! Limits the bytes that the broker has not read yet (I40). For the design see
-//! `docs/src/design-mqtt.md#the-window-in-bytes`.
+//! `docs/dev/design-mqtt.md#the-window-in-bytes`.
 //!
 //! A message that is written cannot be passed. So a connection takes only as many bytes as its line
 //! carries in one round trip and [`TARGET_DELAY`]. That time is the *horizon*, and these bytes are the

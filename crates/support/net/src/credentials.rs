@@ -1,5 +1,5 @@
 //! What the bridge presents to a server: a password or a token, and a client certificate. For the design see
-//! `docs/src/design-transports.md#credentials`.
+//! `docs/dev/design-transports.md#credentials`.
 //!
 //! ```text
 //!   value, file ──► LoadedFiles ─┐

@@ -30,7 +30,7 @@ pub(crate) use tls::{certified_key, trusting};
 /// The cryptography of all TLS connections. Its key exchanges are X25519, P-256 and P-384.
 #[expect(
     deprecated,
-    reason = "ring has no post-quantum key exchange; docs/src/design-transports.md#tls says why it stays"
+    reason = "ring has no post-quantum key exchange; docs/dev/design-transports.md#tls says why it stays"
 )]
 pub fn crypto_provider() -> Arc<CryptoProvider> {
     use ring::kx_group::{SECP256R1, SECP384R1, X25519};

@@ -1,7 +1,7 @@
 //! The network: one dialer, one TLS set-up, one URL parser, one HTTP client and one HTTP server.
 //!
 //! This crate never repeats a request, never follows a redirect and reads no proxy from the
-//! environment. It knows nothing about messages. For the design see `docs/src/design-transports.md#the-network`.
+//! environment. It knows nothing about messages. For the design see `docs/dev/design-transports.md#the-network`.
 //!
 //! | to find | look at |
 //! |---|---|

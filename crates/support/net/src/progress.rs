@@ -1,5 +1,5 @@
 //! A timeout that runs only while no bytes move on a connection. For the design see
-//! `docs/src/design-mqtt.md#deadlines`.
+//! `docs/dev/design-mqtt.md#deadlines`.
 
 use std::io::{self, IoSlice};
 use std::pin::{Pin, pin};

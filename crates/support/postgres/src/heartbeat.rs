@@ -1,5 +1,5 @@
 //! Notices connections that have fallen silent, and replaces them together. For the design see
-//! `docs/src/design-replicas.md#silent-connections`.
+//! `docs/dev/design-replicas.md#silent-connections`.
 //!
 //! A proxy or a NAT can forget connections without closing them. To its caller, a request on such a
 //! connection looks like a slow statement. So one more connection to the host sends a ping each

@@ -1,5 +1,5 @@
 //! Which server is the current primary. For the design see
-//! `docs/src/design-replicas.md#when-the-database-fails`.
+//! `docs/dev/design-replicas.md#when-the-database-fails`.
 //!
 //! A standby that is promoted begins a new timeline with a higher number. If the former primary
 //! starts again, it accepts writes too, but stays on its timeline.

@@ -51,7 +51,7 @@ pub(crate) fn end(outcome: &WorldOutcome) -> String {
 }
 
 /// Runs worlds for the time `lasts`, beginning with the seed `first`, one at a time on each core.
-/// `docs/src/testing.md#simulated-faults` has the share of each kind of world.
+/// `docs/dev/testing.md#simulated-faults` has the share of each kind of world.
 pub(crate) fn run(first: u64, lasts: Duration) -> ExitCode {
     println!("running worlds for {lasts:?}, beginning with seed {first}");
     let end = Instant::now() + lasts;
@@ -123,7 +123,7 @@ pub(crate) fn run(first: u64, lasts: Duration) -> ExitCode {
     if !sum.failures.is_empty() {
         println!(
             "repeat a world with: cargo xtask simulate {FAILED_WORLDS}/SEED.yaml\n\
-             correct each failure, or list it as a known one: docs/src/testing.md#scenarios"
+             correct each failure, or list it as a known one: docs/dev/testing.md#scenarios"
         );
     }
     if let Err(error) = worked {

@@ -124,13 +124,12 @@ fn the_slow_scenarios_keep_the_promises() {
 
 #[test]
 fn each_known_failure_is_in_the_book() {
-    let page = include_str!("../../../../docs/src/guarantees.md");
-    let (_, known) = page.split_once("## Known failures").unwrap();
+    let known = include_str!("../../../../docs/src/known-failures.md");
     for name in known_failures() {
         Plan::read(&scenario(KNOWN_FAILURES).join(&name)).unwrap();
         assert!(
             known.contains(&format!("`{name}`")),
-            "name `{name}` under \"Known failures\" in docs/src/guarantees.md"
+            "name `{name}` in docs/src/known-failures.md"
         );
     }
 }
@@ -148,7 +147,7 @@ fn each_known_failure_still_fails() {
             text.lines().any(shows_it),
             "{name} no longer breaks the promise in its name. If the defect is corrected, move the \
              file to scenarios/delivery, changes or two-way, and remove its entry from \"Known \
-             failures\" in docs/src/guarantees.md. If not, save another world that shows it.\n{text}"
+             failures\" in docs/src/known-failures.md. If not, save another world that shows it.\n{text}"
         );
     }
 }

@@ -1,4 +1,4 @@
-//! A black-box fault test, in the manner of Jepsen. See `docs/src/testing.md`.
+//! A black-box fault test, in the manner of Jepsen. See `docs/dev/testing.md`.
 //!
 //! A [`ChaosPlan`] names a [`Profile`] and its faults. [`run`] starts real servers and the executable,
 //! publishes numbered messages, causes the faults, and records a history. The judge reads only this

@@ -1,5 +1,5 @@
 //! Runs a test beside a real Kubernetes or a real Docker engine. For the design see
-//! `docs/src/design-replicas.md#the-helm-chart`.
+//! `docs/dev/design-replicas.md#the-helm-chart`.
 //!
 //! A script starts the daemons in new namespaces for the network, the mounts and the processes.
 //! There it starts the test program again, for this one test. So the test has all ports to itself,

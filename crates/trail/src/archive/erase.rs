@@ -1,7 +1,7 @@
 //! Erases messages from the archive. Each block that has one is replaced by a block of the same
 //! length without it, so the writer and all readers go on meanwhile. The trail records each
 //! replacement first, so that it does not count as a forgery. For the design see
-//! `docs/src/design-storage.md#the-archive`.
+//! `docs/dev/design-storage.md#the-archive`.
 
 use std::io;
 use std::ops::ControlFlow;

@@ -182,7 +182,7 @@ impl<O: ?Sized> SessionSettings<O> {
 
     /// How long the answer to a request of this size may take. Buffers on the way hide how far the
     /// request has come, so each 32 KiB add one `answer_timeout`, up to eight. For the design see
-    /// `docs/src/design-mqtt.md#deadlines`.
+    /// `docs/dev/design-mqtt.md#deadlines`.
     pub fn answer_timeout_for(&self, bytes: u64) -> Duration {
         let kib = u32::try_from(bytes >> 10).unwrap_or(u32::MAX).min(256);
         self.answer_timeout.saturating_mul(32 + kib) / 32

@@ -4,7 +4,7 @@
 //! no login is safe while a bridge may be connected with it: then the test only opens the
 //! connection. Otherwise it logs in with a client id of its own, or with that of the session if the
 //! broker accepts no other. For the design see
-//! `docs/src/design-mqtt.md#one-connection-for-both-directions`.
+//! `docs/dev/design-mqtt.md#one-connection-for-both-directions`.
 
 use bridge_mqtt::{ConnAck, Protocol};
 use bridge_transport_kit::ProbeReport;

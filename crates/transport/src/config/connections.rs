@@ -1,5 +1,5 @@
 //! The setting `connections`, and the words for the limits of one connection. For the design see
-//! `docs/src/design-mqtt.md#several-connections`.
+//! `docs/dev/design-mqtt.md#several-connections`.
 
 use bridge_mqtt::Protocol;
 

@@ -1,5 +1,5 @@
 //! The limits that a broker enforces but does not announce. For the design see
-//! `docs/src/design-mqtt.md#declared-limits`.
+//! `docs/dev/design-mqtt.md#declared-limits`.
 
 use std::num::{NonZeroU32, NonZeroU64};
 use std::time::Duration;

@@ -1,5 +1,5 @@
 //! What the settings say about the window of a source. For the design see
-//! `docs/src/design-delivery.md#the-source-window`.
+//! `docs/dev/design-delivery.md#the-source-window`.
 
 use std::num::NonZeroU16;
 use std::time::Duration;

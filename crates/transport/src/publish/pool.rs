@@ -1,5 +1,5 @@
 //! Publishes on several connections of one session. For the design see
-//! `docs/src/design-mqtt.md#several-connections`.
+//! `docs/dev/design-mqtt.md#several-connections`.
 //!
 //! ```text
 //!                          ┌─► buffer ─► MqttWriter  client id

@@ -2,7 +2,7 @@
 //!
 //! A broker that restarts without persistence loses its sessions together with its retained
 //! messages. So a session that it does not resume is the sign. For the design see
-//! `docs/src/design-mqtt.md#retained-messages`.
+//! `docs/dev/design-mqtt.md#retained-messages`.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
 //! Deletes the session at the broker. For the design see
-//! `docs/src/design-replicas.md#leaving-a-group`.
+//! `docs/dev/design-replicas.md#leaving-a-group`.
 //!
 //! The reader empties the session, and then connects again with Clean Start and without an expiry.
 //! This works in MQTT 5 (§3.1.2.4) and in 3.1.1, and the new connection can still publish.

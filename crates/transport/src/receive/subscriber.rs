@@ -1,5 +1,5 @@
 //! Subscribes, ends stale subscriptions, and fetches retained messages: one state machine without I/O or locks.
-//! For the design see `docs/src/design-mqtt.md#the-subscriber`.
+//! For the design see `docs/dev/design-mqtt.md#the-subscriber`.
 //!
 //! The machine works through an agenda of [`AgendaItem`]s. A step changes the state, puts further steps at the front
 //! of the agenda, or asks for an [`Action`]. The machine then [waits](Waiting) for the result of this action.

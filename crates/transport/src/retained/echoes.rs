@@ -3,7 +3,7 @@
 //! No Local does not apply to the retained messages that a broker sends for a new subscription. So
 //! the broker would return the retained messages that the bridge has published there, and they
 //! could replace newer ones at the other broker. For the design see
-//! `docs/src/design-mqtt.md#two-way-routes`.
+//! `docs/dev/design-mqtt.md#two-way-routes`.
 
 #[cfg(test)]
 mod tests;

@@ -1,5 +1,5 @@
 //! `ordered_by`: this broker decides the order of the retained messages of a two-way route. For the
-//! design see `docs/src/design-mqtt.md#two-way-routes`.
+//! design see `docs/dev/design-mqtt.md#two-way-routes`.
 //!
 //! The broker also sends the session's own messages back to it. The session recognises these echoes by a
 //! user property, the mark.

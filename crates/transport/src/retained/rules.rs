@@ -1,5 +1,5 @@
 //! How the [record](TwoWayState) of a two-way topic changes, and what it says about a replay. For
-//! the design see `docs/src/design-mqtt.md#two-way-routes`.
+//! the design see `docs/dev/design-mqtt.md#two-way-routes`.
 //!
 //! The bridge records a payload before it publishes it. So the record names each message of the bridge that
 //! the broker can have, whenever the process ends.

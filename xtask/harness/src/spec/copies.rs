@@ -18,7 +18,9 @@ pub(super) fn pages() -> Result<Vec<(PathBuf, String)>> {
         let text = with_copies(&read(&path)?).with_context(|| format!("in {}", path.display()))?;
         Ok((path, text))
     };
-    markdown_files("docs/src")?.into_iter().map(page).collect()
+    let mut paths = markdown_files("docs/src")?;
+    paths.extend(markdown_files("docs/dev")?);
+    paths.into_iter().map(page).collect()
 }
 
 fn with_copies(page: &str) -> Result<String> {

@@ -723,15 +723,13 @@ async fn the_rules_are_valid_and_each_has_a_runbook() {
         assert!(text.contains(&link), "{link}");
     }
     assert_eq!(page.matches("\n## Bridge").count(), names.len());
-    let types = include_str!("../../../../../docs/src/conditions.md");
     for kind in Type::ALL {
         let (severity, runbook) = (kind.severity().as_str(), kind.runbook());
         assert!(names.contains(&runbook), "{kind} has no runbook");
-        let row = types
-            .lines()
-            .find(|row| row.starts_with(&format!("| `{kind}` | {severity}")));
+        let (_, rest) = page.split_once(&format!("\n## {runbook}\n")).unwrap();
+        let section = rest.split("\n## ").next().unwrap();
         assert!(
-            row.is_some_and(|row| row.contains(&format!("[{runbook}]"))),
+            section.contains(&format!("\n### `{kind}`\n\n**{severity}**")),
             "{kind} in the book"
         );
     }

@@ -12,10 +12,10 @@ use futures_util::future::join_all;
 use super::share_group::on_host;
 use crate::fixture::{Bridge, BridgeBuilder, TIMEOUT};
 
-const CHAPTER: &str = include_str!("../../../../../docs/src/growth.md");
+const CHAPTER: &str = include_str!("../../../../../docs/src/scale-out.md");
 /// The positions of the files in the chapter.
-const GROUP: usize = 0;
-const PARTS: usize = 1;
+const GROUP: usize = 1;
+const PARTS: usize = 2;
 
 struct Brokers {
     source: Mosquitto,
@@ -40,7 +40,7 @@ impl Brokers {
             .replace("/var/lib/mqtt-bridge", "data")
             .replace("\"postgres://bridge@db.example.com/bridge\"", &login)
             .replace("mqtt://plant.example.com", &self.source.url())
-            .replace("mqtt://cloud.example.com", &self.destination.url())
+            .replace("mqtts://cloud.example.com", &self.destination.url())
     }
 
     async fn publish(&self, part: &str, numbers: Range<u64>, size: usize) {
@@ -262,7 +262,7 @@ async fn measure_bare_insert(database: &Postgres) -> Duration {
     before.report(database, "bare INSERT", MEASURED).await
 }
 
-/// The figures of the chapter. It compares CPU times, which depend little on what else the machine does.
+/// The figures of `docs/src/sizing.md`. It compares CPU times, which depend little on what else the machine does.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long suite: it measures a rate"]
 async fn the_cost_of_a_message_in_postgresql() {

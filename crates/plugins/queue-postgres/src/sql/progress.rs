@@ -1,5 +1,5 @@
 //! Notices a database that went back in time. For the design see
-//! `docs/src/design-replicas.md#when-the-database-fails`.
+//! `docs/dev/design-replicas.md#when-the-database-fails`.
 //!
 //! Each time that a process opens queues, it inserts a row into `bridge_progress`. Each of its
 //! transactions counts itself there, and the process remembers the count after the commit. A lower

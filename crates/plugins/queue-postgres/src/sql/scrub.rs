@@ -1,5 +1,5 @@
 //! Deletes the rows of messages that have left their block. Otherwise they would stay until the
-//! whole block is dropped. For the design see `docs/src/design-operators.md#delete`.
+//! whole block is dropped. For the design see `docs/dev/design-operators.md#delete`.
 
 use std::sync::Arc;
 

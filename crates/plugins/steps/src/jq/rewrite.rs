@@ -1,5 +1,5 @@
 //! Changes a parsed expression where jaq would give it another meaning than jq does. For the design
-//! see `docs/src/design-steps.md#the-result-of-jq-or-an-error`.
+//! see `docs/dev/design-steps.md#the-result-of-jq-or-an-error`.
 
 use std::mem::take;
 

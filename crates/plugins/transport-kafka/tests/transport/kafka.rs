@@ -39,7 +39,7 @@ async fn telemetry_reaches_kafka_and_a_command_reaches_its_device() {
     let recipe = Recipe::run(executable(), "kafka.yaml", &ports).await;
     let mut device = recipe::subscriber(&plant, "commands/#").await;
 
-    recipe::publish_as_in("docs/src/to-kafka.md", &[&plant]).await;
+    recipe::publish_as_in("docs/src/kafka.md", &[&plant]).await;
     let command = |payload: &'static str| FutureRecord::to("commands").payload(payload);
     kafka.write(command("to nobody")).await;
     kafka.write(command("stop").key(&b"pump-3"[..])).await;

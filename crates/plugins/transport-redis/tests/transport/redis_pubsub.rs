@@ -44,7 +44,7 @@ async fn the_recipe_carries_a_reading_out_and_a_command_back_and_check_says_at_m
     assert!(said.contains("at most once"), "{said}");
     let mut reader = recipe::subscriber(&plant, "commands/#").await;
 
-    recipe::publish_as_in("docs/src/redis-pubsub.md", &[&plant]).await;
+    recipe::publish_as_in("docs/src/redis.md", &[&plant]).await;
     assert_eq!(redis.call("PUBLISH commands:pump stop").await, 1);
 
     let line = lines.next_line().await.unwrap().unwrap();

@@ -11,7 +11,7 @@ use crate::format::segment::{
     FRAMES_AT, HEADER, MAGIC, SECOND_HEADER_AT, Salt, SegmentHeader, VERSION,
 };
 
-const CHAPTER: &str = include_str!("../../../../../docs/src/journal-format.md");
+const CHAPTER: &str = include_str!("../../../../../docs/dev/journal-format.md");
 
 /// The cells of the table whose first line is `heading`, by row.
 fn table(heading: &str) -> Vec<Vec<&'static str>> {

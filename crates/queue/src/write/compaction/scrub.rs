@@ -1,7 +1,7 @@
 //! Removes settled and deleted messages from the files. A scrub ends the current segment, and lets
 //! compaction copy each older segment that has such a message. It changes no file in place and has
 //! no record of its own, so a crash is the same as one during any other compaction. For the design
-//! see `docs/src/design-operators.md#delete`.
+//! see `docs/dev/design-operators.md#delete`.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::path::Path;

@@ -2,7 +2,7 @@
 //! only the order within each key (I35).
 //!
 //! After a fault, the key of the message always waits. The [breaker](super::breaker) decides
-//! whether the whole binding waits too. For the design see `docs/src/design-delivery.md#when-a-request-fails`.
+//! whether the whole binding waits too. For the design see `docs/dev/design-delivery.md#when-a-request-fails`.
 
 use std::time::Duration;
 

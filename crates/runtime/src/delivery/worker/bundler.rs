@@ -1,4 +1,4 @@
-//! Sends the messages of a binding with `batch` in [bundles](bundle). For the design see `docs/src/design-delivery.md#bundles`.
+//! Sends the messages of a binding with `batch` in [bundles](bundle). For the design see `docs/dev/design-delivery.md#bundles`.
 //!
 //! To the lane, the bundler is a sink like any other: each message is admitted, and gets an answer of its
 //! own. One bundle is in flight at a time, so no message overtakes a bundle that is refused.

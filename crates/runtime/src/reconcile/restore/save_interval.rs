@@ -1,5 +1,5 @@
 //! Sends the retained messages again that a destination may have lost in a crash, because it saves
-//! them only at intervals. For the design see `docs/src/design-mqtt.md#retained-messages`.
+//! them only at intervals. For the design see `docs/dev/design-mqtt.md#retained-messages`.
 //!
 //! Such a broker returns with its sessions, so nothing shows the loss. After each connection that was cut
 //! off, the bridge therefore fetches the present messages of the topics that it wrote in the last interval.

@@ -1,5 +1,5 @@
 //! Decides how long the messages of one source may wait for a common sync. For the design see
-//! `docs/src/design-delivery.md#shared-syncs`.
+//! `docs/dev/design-delivery.md#shared-syncs`.
 //!
 //! A sync writes about 16 kB to the device, however small its message is. So with steady traffic the
 //! store collects a group of messages for each sync. Their acknowledgements wait too, so a group must

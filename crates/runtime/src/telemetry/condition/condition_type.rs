@@ -48,7 +48,7 @@ macro_rules! condition_types {
                 match self { $(Self::$variant => Severity::$severity,)+ }
             }
 
-            /// The name of the section in the chapter "Alerts" of the book.
+            /// The name of the section in the chapter "What is wrong?" of the book.
             pub const fn runbook(self) -> &'static str {
                 match self { $(Self::$variant => $runbook,)+ }
             }

@@ -1,5 +1,5 @@
 //! The fields that declare a change: `id`, `retired` and `from.moved_from`. For the design see
-//! `docs/src/design-changes.md#changes-are-declared`.
+//! `docs/dev/design-changes.md#changes-are-declared`.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
 //! Refuses `ordered_by` where it cannot make the brokers equal. For the design see
-//! `docs/src/design-mqtt.md#two-way-routes`.
+//! `docs/dev/design-mqtt.md#two-way-routes`.
 
 use std::collections::BTreeMap;
 

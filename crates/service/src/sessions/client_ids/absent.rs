@@ -1,5 +1,5 @@
 //! Finds the members of a `$share` group that stay away, and lets one other member drain each
-//! session. For the design see `docs/src/design-replicas.md#members-that-come-and-go`.
+//! session. For the design see `docs/dev/design-replicas.md#members-that-come-and-go`.
 //!
 //! The other replicas mark the entry of a member as unused, and the member removes the mark every few
 //! seconds. A member that drains the session changes the entry too. So an entry that stays the same

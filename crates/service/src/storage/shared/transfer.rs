@@ -1,5 +1,5 @@
 //! Moves the backlog of a `$share` route to a member that can deliver it, or back to the member
-//! that has received it. For the design see `docs/src/design-replicas.md#members-that-come-and-go`.
+//! that has received it. For the design see `docs/dev/design-replicas.md#members-that-come-and-go`.
 //!
 //! Each member writes into its note whether its bindings deliver. The member that has a backlog
 //! decides alone, and gives one page at a time. Other routes keep their order, so their messages stay.

@@ -89,7 +89,7 @@ impl HttpConnection {
 
     /// Sends a request, and returns the head of the response. `Host` and `User-Agent` are added if
     /// they are missing. The `timeout` begins again whenever bytes are written. For the design see
-    /// `docs/src/design-mqtt.md#deadlines`.
+    /// `docs/dev/design-mqtt.md#deadlines`.
     ///
     /// # Errors
     /// If the timeout passes, the connection ends, or the response is not HTTP.

@@ -1,5 +1,5 @@
 //! Decides whether the certificate of a server is accepted. For the design see
-//! `docs/src/design-transports.md#certificates-from-tutorials`.
+//! `docs/dev/design-transports.md#certificates-from-tutorials`.
 //!
 //! The TLS library follows the rules of the public web. Brokers often have certificates from a
 //! tutorial, which OpenSSL accepts and these rules do not: X.509 version 1, a name only in the

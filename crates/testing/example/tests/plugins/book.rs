@@ -10,8 +10,8 @@ use tempfile::TempDir;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 
-const TRANSPORT: &str = include_str!("../../../../../docs/src/write-a-transport.md");
-const STEP: &str = include_str!("../../../../../docs/src/write-a-step.md");
+const TRANSPORT: &str = include_str!("../../../../../docs/dev/write-a-transport.md");
+const STEP: &str = include_str!("../../../../../docs/dev/write-a-step.md");
 
 /// All blocks of a chapter in one language.
 fn blocks(chapter: &str, language: &str) -> String {

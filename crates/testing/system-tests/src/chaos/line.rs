@@ -1,4 +1,4 @@
-//! The bridge and Mosquitto's bridge on twin lines that carry IP packets. See `docs/src/testing.md`.
+//! The bridge and Mosquitto's bridge on twin lines that carry IP packets. See `docs/dev/testing.md`.
 //!
 //! ```text
 //! publisher ─► gateway's broker ─► the bridge ══ line ══► cloud's broker ─► receiver

@@ -11,7 +11,7 @@ use clap::ValueEnum;
 use crate::chaos::anomaly::Anomaly;
 use crate::chaos::profile::{Node, Profile, name};
 
-/// A profile, its traffic and its faults. `docs/src/testing.md` describes the text form.
+/// A profile, its traffic and its faults. `docs/dev/testing.md` describes the text form.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ChaosPlan {
     /// How the bridge is set up.

@@ -143,7 +143,7 @@ async fn start(
         "5432" => {
             let mut database = Postgres::start().await;
             database.require_no_password().await;
-            for page in ["devices", "energy", "fleet", "to-postgres"] {
+            for page in ["devices", "energy", "fleet", "postgres"] {
                 let tables = block(&format!("docs/src/{page}.md"), "sql");
                 database.sql(&format!("SET ROLE bridge; {tables}")).await;
             }

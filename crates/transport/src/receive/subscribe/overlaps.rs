@@ -1,5 +1,5 @@
 //! Takes one copy of a message that matches several subscriptions. For the design see
-//! `docs/src/design-mqtt.md#subscriptions`.
+//! `docs/dev/design-mqtt.md#subscriptions`.
 //!
 //! A broker may send such a message once for each subscription, or once in all. Each copy has the
 //! identifiers of the subscriptions for which it is sent (MQTT 5 §3.3.4). Overlapping subscriptions

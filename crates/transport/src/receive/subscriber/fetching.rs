@@ -1,5 +1,5 @@
 //! The steps that ask the broker for its retained messages. For the design see
-//! `docs/src/design-mqtt.md#retained-messages`.
+//! `docs/dev/design-mqtt.md#retained-messages`.
 //!
 //! ```text
 //!   SUBSCRIBE (other spelling, QoS 0) ─► values ─► PINGRESP ─► UNSUBSCRIBE ─► PINGRESP

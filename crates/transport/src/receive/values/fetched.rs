@@ -1,5 +1,5 @@
 //! Decides which retained messages of a fetch are forwarded, without any I/O. For the design see
-//! `docs/src/design-mqtt.md#fetching`.
+//! `docs/dev/design-mqtt.md#fetching`.
 //!
 //! Fetched messages have QoS 0, so they can overtake a backlog at the broker. An older message from
 //! that backlog then replaces the fetched one at the destination, and the backlog may lack the

@@ -1,4 +1,4 @@
-//! Counts the bytes on a TLS connection, beside the bridge of Mosquitto. `docs/src/bundles.md` has the
+//! Counts the bytes on a TLS connection, beside the bridge of Mosquitto. `docs/src/lines.md` has the
 //! figures; `--nocapture` prints them.
 
 use bridge_testkit::{

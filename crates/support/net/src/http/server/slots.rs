@@ -2,7 +2,7 @@
 //!
 //! Timeouts alone do not keep a listener available: a client that connects again at once always
 //! holds every slot. So a full listener closes the connection that has waited longest for its
-//! client. For the design see `docs/src/design-transports.md#the-network`.
+//! client. For the design see `docs/dev/design-transports.md#the-network`.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};

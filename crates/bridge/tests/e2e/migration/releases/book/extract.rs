@@ -48,6 +48,10 @@ pub(in super::super) async fn keep(file: &Path) {
     let here = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let root = env::var_os("BOOK_ROOT").map_or(here, PathBuf::from);
     let mut pages = texts(&root, "docs/src", "md");
+    // A checkout of 0.3.0 has these pages in `docs/src`.
+    if root.join("docs/dev").is_dir() {
+        pages.extend(texts(&root, "docs/dev", "md"));
+    }
     let readme = fs::read_to_string(root.join("README.md")).unwrap();
     pages.push(("README.md".to_owned(), readme));
 
