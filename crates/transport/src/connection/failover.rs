@@ -9,8 +9,8 @@
 //! - A connection that also publishes leaves only a silent broker. The devices that send to it are most likely
 //!   those that wait for its messages. It goes back only to a broker that had messages at the last stay.
 //!
-//! Each stay that brings no message is short, and makes the time until the next stay at that broker four times
-//! as long.
+//! Each stay that brings no message makes the time until the next stay at that broker four times as long. At
+//! the other broker, it also makes that next stay short.
 
 use std::time::Duration;
 
@@ -122,6 +122,7 @@ impl Failover {
     pub(crate) const fn next(&mut self) -> bool {
         self.waits_since = None;
         if self.at == 0 {
+            self.empty_at_first = 0;
             self.empty_at_other = 1;
         }
         self.at = if self.at + 1 < self.count {
@@ -154,7 +155,7 @@ impl Failover {
         let stay = |empty_stays| SHORTEST_STAY * 4_u32.pow(empty_stays);
         let (to, wait) = match self.fail_back {
             FailBack::After(wait) if self.at > 0 => (0, wait),
-            FailBack::Following { .. } if self.at > 0 && self.empty_at_other > 0 => {
+            FailBack::Following { .. } if self.at > 0 && self.empty_at_other > 1 => {
                 (0, SHORTEST_STAY)
             }
             FailBack::Following { .. } if self.at > 0 => {
@@ -287,6 +288,18 @@ mod tests {
             let found = stays(FailBack::Following { is_kept }, publishes, Some(1));
             assert_eq!(found, [5, 5, 20, 5, 80, 5, 320, 5, 320, 5, 320, 5]);
         }
+    }
+
+    #[test]
+    fn a_broker_that_had_messages_gets_the_time_to_send_one_again() {
+        let mut failover = Failover::new(2, FailBack::Following { is_kept: false });
+        failover.next();
+        failover.note_received(1);
+        failover.change(0);
+        failover.change(1);
+        failover.connected(Duration::ZERO);
+        let change = failover.planned_change(false).unwrap();
+        assert_eq!(change.due, 4 * SHORTEST_STAY);
     }
 
     #[test]
