@@ -57,20 +57,25 @@ pub(crate) async fn evict(
     'letters: for size in request.sizes {
         let needed = Quantity::one(size).on_disk();
         while room.min(needed) != needed {
-            // A deletion that only swaps two counts would gain nothing.
-            let commonest = others.iter_mut().max_by_key(|group| group.count);
-            let Some(group) = commonest.filter(|group| group.count > own_count + 1) else {
-                break 'letters;
+            // A flood of large messages fills the bytes long before it has the highest count.
+            let lacks_bytes = room.bytes < needed.bytes;
+            let weight = |count: u64, each: Quantity| {
+                count.saturating_mul(if lacks_bytes { each.bytes } else { 1 })
             };
-            let Some(newest) = group.newest(store, binding).await? else {
-                continue;
-            };
-            // A flood of large messages fills the bytes long before it is the commonest reason.
-            let takes_less =
-                group.count.saturating_mul(newest.bytes) <= own_count.saturating_mul(needed.bytes);
-            if takes_less && room.bytes < needed.bytes {
-                break 'letters;
+            let (mut to_beat, mut heaviest) = (weight(own_count, needed), None);
+            for group in &mut others {
+                // A deletion that only swaps two counts would gain nothing.
+                if group.count > own_count + 1
+                    && let Some(newest) = group.newest(store, binding).await?
+                    && weight(group.count, newest) > to_beat
+                {
+                    to_beat = weight(group.count, newest);
+                    heaviest = Some((group, newest));
+                }
             }
+            let Some((group, newest)) = heaviest else {
+                break 'letters;
+            };
             group.choose_newest();
             room = room.saturating_add(newest);
         }

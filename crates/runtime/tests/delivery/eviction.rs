@@ -95,6 +95,9 @@ async fn i13_a_flood_of_large_messages_does_not_push_out_more_small_ones() {
         arrive_with_size(&fixture, "153", 20_000);
     }
     ended(&fixture, 250).await;
+    let rare = arrive_with_size(&fixture, "128", 20_000);
+    ended(&fixture, 251).await;
+    assert_eq!(kept(&fixture, 128).await, [rare]);
     assert_eq!(kept(&fixture, 144).await, (0..200).collect::<Vec<_>>());
     assert!((20..25).contains(&kept(&fixture, 153).await.len()));
 }
