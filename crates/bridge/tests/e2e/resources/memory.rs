@@ -749,18 +749,17 @@ async fn i34_many_calls_of_the_api_at_once_stay_within_the_budget() {
         listed["items"][0]["entry"].as_str().unwrap()
     );
     let upload = Arc::new(format!("{{\"ids\": [\"{}\"]}}", "x".repeat(MIB - 100)));
-    for number in 0..120 {
+    // The answers together are over twice the limit, and so are the uploads with their parsed copies. A debug
+    // build needs a second for each answer, and the last call must not reach the two minutes of the server.
+    for number in 0..80 {
         let (path, upload) = (path.clone(), upload.clone());
         calls.spawn(async move {
-            let (method, path, body, status) = match number % 2 {
+            let (method, path, body, status) = match number % 4 {
                 0 => ("GET", &*path, "", 200),
                 _ => ("POST", "/dead-letters/redrive", &**upload, 422),
             };
             let client = crate::fixture::AdminClient(admin);
-            // The last call waits for all others, each of which takes seconds in a debug build.
-            let answer = client
-                .try_ask_within(4 * timeout(), method, path, body)
-                .await;
+            let answer = client.try_ask_within(timeout(), method, path, body).await;
             assert_eq!(answer.unwrap().status, status);
         });
     }
