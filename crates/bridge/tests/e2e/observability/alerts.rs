@@ -317,6 +317,8 @@ async fn disk_full(views: &Views) {
     let source = Mosquitto::builder().persistence(true).start().await;
     let mut destination = Mosquitto::start().await;
     let config = with_admin(TestConfig::between(source.url(), destination.url()));
+    // With QoS 0, the first messages need no room in the journal, and only the trail writes.
+    let config = config.binding("qos: keep");
     let bridge = Bridge::builder(&config).on_volume(80).start().await;
     let port = bridge.monitor_port();
     bridge.until_live("all/out", 1).await;

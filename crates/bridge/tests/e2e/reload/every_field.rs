@@ -19,7 +19,7 @@ const WITH_OLD_SESSION: &str = "\nsessions:\n  \
 const CHANGES: &[(&str, &str)] = &[
     ("  id: plant-7\n", "  id: plant-8\n"),
     ("instance_id: plant-7-0", "instance_id: plant-7-1"),
-    ("data_dir: ", "data_dir: other-"),
+    ("\ndata_dir: ", "\ndata_dir: other-"),
     ("memory: 128 MiB", "memory: 256 MiB"),
     ("disk: 2 GiB", "disk: 3 GiB"),
     ("on_audit_failure: continue", "on_audit_failure: refuse"),

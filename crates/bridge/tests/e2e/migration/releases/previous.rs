@@ -119,9 +119,13 @@ async fn upgrade(database: Option<&Postgres>) {
     eventually("the cloud has answered", has_them).await;
     to_cloud.stall();
     publish(plant.port(), readings(BEFORE).chain(device("a", "new"))).await;
-    let until_queued = async |binding, count: usize| {
-        let is_queued = |ledger: &BindingLedger| ledger.queued == count as u64;
-        bridge.until_at(binding, "all wait", is_queued).await;
+    // Some are in flight on the stalled line, so the ledger does not balance.
+    let until_queued = async |(route, binding), count: usize| {
+        wait_for("all wait", TIMEOUT, async || {
+            let ledger = BindingLedger::of(&bridge.metrics().await, route, binding);
+            (ledger.queued == count as u64).then_some(())
+        })
+        .await;
     };
     until_queued(("all", "raw"), readings(BEFORE).count()).await;
     until_queued(("all", "sums"), METERS.len()).await;
