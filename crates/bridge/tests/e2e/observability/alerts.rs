@@ -236,11 +236,12 @@ async fn lost_at_destination(views: &Views) {
     let env = overflowing_a_subscriber(with_admin).await;
     let port = env.bridge.monitor_port();
     views.prometheus.watch(port);
+    // The alert ends by itself, and the browser may be busy for longer than that.
+    let alert = "BridgeMessagesLostAtDestination";
+    fires(&views.prometheus, port, alert, async || ()).await;
     views
         .show(&env.bridge, Type::DestinationLoss, "during a backlog")
         .await;
-    let alert = "BridgeMessagesLostAtDestination";
-    fires(&views.prometheus, port, alert, async || ()).await;
 }
 
 async fn client_id_taken(views: &Views) {

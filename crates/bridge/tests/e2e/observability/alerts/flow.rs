@@ -299,7 +299,7 @@ async fn steps(views: &Views) {
     env.publish(["9001", "0", "9003"].map(|count| RawPublish::new("t/meter", count)))
         .await;
     views
-        .show(&env.bridge, Type::CounterJumped, "is left out: t/meter")
+        .show(&env.bridge, Type::CounterJumped, "is left out: “t/meter”")
         .await;
 }
 
