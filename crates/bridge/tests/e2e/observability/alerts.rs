@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use bridge_runtime::ConditionType as Type;
 use bridge_testkit::{
-    Behaviour, CertificateAuthority, CertifiedKeyFiles, Mosquitto, Postgres, Prometheus,
+    Behaviour, CertificateAuthority, CertifiedKeyFiles, Mosquitto, Postgres, Prometheus, Proxy,
     PublishReply, RawClient, RawDisconnect, RawPublish, ScriptedBroker, TestConfig, wait_for,
 };
 
@@ -242,6 +242,27 @@ async fn lost_at_destination(views: &Views) {
     views
         .show(&env.bridge, Type::DestinationLoss, "during a backlog")
         .await;
+}
+
+/// With QoS 1, this line carries ten messages a second.
+async fn qos_0_kept(views: &Views) {
+    let source = Mosquitto::start().await;
+    let destination = Mosquitto::builder().max_inflight_messages(2).start().await;
+    let line = Proxy::start(destination.port()).await;
+    line.delay(Duration::from_millis(100));
+    let bridge = Bridge::start(&with_admin(TestConfig::between(source.url(), line.url()))).await;
+    let mut device = RawClient::connect(source.port(), "device").await.unwrap();
+    let traffic = tokio::spawn(async move {
+        while device
+            .publish(RawPublish::new("t", "1").qos(0))
+            .await
+            .is_ok()
+        {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    });
+    views.show(&bridge, Type::Qos0Kept, "QoS 0").await;
+    traffic.abort();
 }
 
 async fn client_id_taken(views: &Views) {
@@ -692,6 +713,7 @@ async fn i32_each_condition_and_each_alert_is_there_with_its_cause_and_ends_with
         refused_messages(watch),
         lost_at_source(watch),
         Box::pin(lost_at_destination(watch)),
+        Box::pin(qos_0_kept(watch)),
         client_id_taken(watch),
         connection_unstable(watch),
         disk_full(watch),
