@@ -4,7 +4,7 @@ use std::fs;
 use std::panic::AssertUnwindSafe;
 
 use anyhow::{Context as _, Result, bail, ensure};
-use bridge_system_tests::chaos::recipes::{self, Brokers, RecipePlan};
+use bridge_system_tests::chaos::recipes::{self, BrokerSetup, RecipePlan};
 use bridge_system_tests::recipe::catalog::recipes_and_readme;
 use futures_util::{FutureExt as _, StreamExt as _, stream};
 use xtask::setup;
@@ -55,7 +55,7 @@ pub(super) fn run(args: &ChaosArgs, names: &[String]) -> Result<()> {
 
     let seed = args.first_seed();
     let plans = chosen.iter().flat_map(|(name, text)| {
-        [Brokers::Stock, Brokers::Prepared].map(|brokers| RecipePlan {
+        [BrokerSetup::Stock, BrokerSetup::Prepared].map(|brokers| RecipePlan {
             name: name.clone(),
             text: text.clone(),
             brokers,

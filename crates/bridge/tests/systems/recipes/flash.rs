@@ -4,8 +4,8 @@ use std::fs;
 use std::time::{Duration, UNIX_EPOCH};
 
 use bridge_system_tests::recipe::TIMEOUT;
-use bridge_system_tests::recipe::catalog::{Measurement, recipes};
-use bridge_system_tests::recipe::site::Site;
+use bridge_system_tests::recipe::catalog::{DeviceMeasurement, recipes};
+use bridge_system_tests::recipe::site::RecipeSite;
 use bridge_testkit::{BridgeProcess, Mosquitto, RawClient, RawPublish, wait_for};
 use futures_util::future::join_all;
 use tokio::time::MissedTickBehavior;
@@ -25,7 +25,7 @@ const MAX_BYTES: u64 = 4_000;
 /// A recipe with its servers, and the client that publishes its readings.
 struct RunningRecipe {
     name: String,
-    site: Site,
+    site: RecipeSite,
     publisher: RawClient,
     published: u64,
     /// The time of the first reading, in seconds.
@@ -34,7 +34,7 @@ struct RunningRecipe {
 
 /// The reading with this number. Three devices take turns, and each has one reading for each second of its own time.
 fn reading(recipe: &str, number: u64, first: u64) -> RawPublish {
-    let measurement = Measurement {
+    let measurement = DeviceMeasurement {
         device: &format!("d{}", number % 3),
         earlier: number / 3,
         time: first + number / 3,
@@ -46,7 +46,7 @@ fn reading(recipe: &str, number: u64, first: u64) -> RawPublish {
 impl RunningRecipe {
     async fn start(name: &str, text: &str) -> Self {
         let broker = || Mosquitto::builder().stock().max_queued_messages(1_000_000);
-        let site = Site::start(PROGRAM, (name, text), broker, false).await;
+        let site = RecipeSite::start(PROGRAM, (name, text), broker, false).await;
         let publisher = RawClient::connect(site.source_port(), "devices").await;
         Self {
             name: name.to_owned(),

@@ -27,14 +27,14 @@ pub struct RecipePlan {
     /// Its file.
     pub text: String,
     /// How its brokers are set up.
-    pub brokers: Brokers,
+    pub brokers: BrokerSetup,
     /// This chooses the order of the faults, and the QoS of each reading.
     pub seed: u64,
 }
 
 /// The settings of Mosquitto.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Brokers {
+pub enum BrokerSetup {
     /// Its defaults.
     Stock,
     /// Those of `docs/src/prepare-your-broker.md`.
@@ -96,14 +96,14 @@ impl RecipePlan {
 impl fmt::Display for RecipePlan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let brokers = match self.brokers {
-            Brokers::Stock => "stock",
-            Brokers::Prepared => "prepared",
+            BrokerSetup::Stock => "stock",
+            BrokerSetup::Prepared => "prepared",
         };
         write!(f, "{}-{brokers}-{}", self.name, self.seed)
     }
 }
 
-impl Brokers {
+impl BrokerSetup {
     fn builder(self) -> MosquittoBuilder {
         let stock = Mosquitto::builder().stock().acl(ALLOW_ALL);
         match self {

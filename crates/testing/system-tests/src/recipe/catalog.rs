@@ -40,7 +40,7 @@ pub fn recipes_and_readme() -> Vec<(String, String)> {
 
 /// What a device has measured.
 #[derive(Debug, Clone, Copy)]
-pub struct Measurement<'a> {
+pub struct DeviceMeasurement<'a> {
     /// The name of the device, which is one level of the topic.
     pub device: &'a str,
     /// How many measurements the device has published before.
@@ -51,7 +51,7 @@ pub struct Measurement<'a> {
     pub value: u64,
 }
 
-impl Measurement<'_> {
+impl DeviceMeasurement<'_> {
     /// The message in which the devices of this recipe publish it.
     pub fn message_for(self, recipe: &str) -> RawPublish {
         let Self {

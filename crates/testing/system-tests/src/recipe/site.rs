@@ -26,7 +26,7 @@ const ADDRESSES: [&str; 13] = [
 ];
 
 /// A running recipe.
-pub struct Site {
+pub struct RecipeSite {
     /// Its bridge. `metered-cloud` has a second one, with the recipe that sends it the bundles.
     pub bridges: Vec<Recipe>,
     /// The broker to which the devices publish.
@@ -35,7 +35,7 @@ pub struct Site {
     pub others: Vec<SiteServer>,
 }
 
-/// A server of a [`Site`].
+/// A server of a [`RecipeSite`].
 pub struct SiteServer {
     /// Its address in the recipe.
     pub address: &'static str,
@@ -62,7 +62,7 @@ pub enum Server {
     Listener(PortLease),
 }
 
-impl Site {
+impl RecipeSite {
     /// Starts a server for each address in the file of this recipe, and then the bridges. `broker` sets up each
     /// Mosquitto. Without `has_lines`, only Kafka is behind a proxy.
     pub async fn start(

@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::Range;
 
-use super::{Brokers, Phase};
+use super::{BrokerSetup, Phase};
 
 /// The numbers of the readings. No time, port or count of a run is among them.
 pub(super) const NUMBERS: Range<u64> = 7_300_000..7_310_000;
 
 /// A reading that the source has taken.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Published {
+pub(super) struct PublishedReading {
     pub(super) number: u64,
     pub(super) qos: u8,
     pub(super) phase: Phase,
@@ -21,7 +21,7 @@ pub(super) struct Published {
 
 /// What a final receiver has.
 #[derive(Debug)]
-pub(super) struct Received {
+pub(super) struct ReceivedReadings {
     pub(super) receiver: &'static str,
     /// The numbers in its data. For a subscriber, they are in the order of their arrival.
     pub(super) numbers: Vec<u64>,
@@ -32,7 +32,7 @@ pub(super) struct Received {
 
 /// What the bridge tells its operator.
 #[derive(Debug, Default)]
-pub(super) struct Reported {
+pub(super) struct ReportedLosses {
     /// The numbers in its dead letters.
     pub(super) dead_letters: BTreeSet<u64>,
     /// How many messages the source has dropped.
@@ -74,10 +74,10 @@ pub(super) fn numbers_in(text: &str) -> Vec<u64> {
 }
 
 pub(super) fn judge(
-    brokers: Brokers,
-    published: &[Published],
-    receivers: &[Received],
-    reported: &Reported,
+    brokers: BrokerSetup,
+    published: &[PublishedReading],
+    receivers: &[ReceivedReadings],
+    reported: &ReportedLosses,
 ) -> RecipeJudgement {
     let mut faults = Vec::new();
     for received in receivers {
@@ -85,7 +85,7 @@ pub(super) fn judge(
         for ((phase, qos), count) in missing(published, received, reported) {
             // Nothing can prevent that a stock broker drops messages. But the operator has to learn of it.
             let is_reported = phase == Phase::Overflow
-                && brokers == Brokers::Stock
+                && brokers == BrokerSetup::Stock
                 && count <= reported.dropped_by_source;
             if !is_reported {
                 faults.push(format!(
@@ -107,9 +107,9 @@ pub(super) fn judge(
 
 /// How many readings of each phase and QoS a receiver lacks.
 fn missing(
-    published: &[Published],
-    received: &Received,
-    reported: &Reported,
+    published: &[PublishedReading],
+    received: &ReceivedReadings,
+    reported: &ReportedLosses,
 ) -> BTreeMap<(Phase, u8), u64> {
     let numbers: BTreeSet<_> = received.numbers.iter().collect();
     let mut missing = BTreeMap::new();
@@ -125,7 +125,7 @@ fn missing(
     missing
 }
 
-fn has_old_state(published: &[Published], received: &Received) -> bool {
+fn has_old_state(published: &[PublishedReading], received: &ReceivedReadings) -> bool {
     if !received.is_subscriber || received.file_accepts_loss {
         return false;
     }
@@ -141,14 +141,19 @@ mod tests {
 
     const FIRST: u64 = NUMBERS.start;
 
-    fn passes(phase: Phase, brokers: Brokers, numbers: &[u64], reported: &Reported) -> bool {
-        let published = [FIRST, FIRST + 1].map(|number| Published {
+    fn passes(
+        phase: Phase,
+        brokers: BrokerSetup,
+        numbers: &[u64],
+        reported: &ReportedLosses,
+    ) -> bool {
+        let published = [FIRST, FIRST + 1].map(|number| PublishedReading {
             number,
             qos: 0,
             phase,
             is_state: phase == Phase::LostAnswers,
         });
-        let received = Received {
+        let received = ReceivedReadings {
             receiver: "cloud",
             numbers: numbers.to_vec(),
             is_subscriber: true,
@@ -159,18 +164,18 @@ mod tests {
 
     #[test]
     fn a_missing_reading_needs_a_report_that_fits_its_phase() {
-        let nothing = Reported::default();
-        let both = Reported {
+        let nothing = ReportedLosses::default();
+        let both = ReportedLosses {
             dead_letters: BTreeSet::from([FIRST + 1]),
             dropped_by_source: 1,
         };
         for (phase, brokers, reported, expected) in [
-            (Phase::Refusal, Brokers::Stock, &both, false),
-            (Phase::Large, Brokers::Stock, &nothing, false),
-            (Phase::Large, Brokers::Stock, &both, true),
-            (Phase::Overflow, Brokers::Stock, &nothing, false),
-            (Phase::Overflow, Brokers::Stock, &both, true),
-            (Phase::Overflow, Brokers::Prepared, &both, false),
+            (Phase::Refusal, BrokerSetup::Stock, &both, false),
+            (Phase::Large, BrokerSetup::Stock, &nothing, false),
+            (Phase::Large, BrokerSetup::Stock, &both, true),
+            (Phase::Overflow, BrokerSetup::Stock, &nothing, false),
+            (Phase::Overflow, BrokerSetup::Stock, &both, true),
+            (Phase::Overflow, BrokerSetup::Prepared, &both, false),
         ] {
             let passed = passes(phase, brokers, &[FIRST], reported);
             assert_eq!(passed, expected, "{phase:?} {brokers:?} {reported:?}");
@@ -180,8 +185,8 @@ mod tests {
     #[test]
     fn a_copy_of_an_old_state_may_not_be_the_last() {
         let passes = |numbers: &[u64]| {
-            let nothing = Reported::default();
-            passes(Phase::LostAnswers, Brokers::Stock, numbers, &nothing)
+            let nothing = ReportedLosses::default();
+            passes(Phase::LostAnswers, BrokerSetup::Stock, numbers, &nothing)
         };
         assert!(passes(&[FIRST, FIRST + 1, FIRST, FIRST + 1]));
         assert!(!passes(&[FIRST, FIRST + 1, FIRST]));

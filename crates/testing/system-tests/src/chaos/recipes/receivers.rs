@@ -8,13 +8,13 @@ use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
-use super::judge::{Received, numbers_in};
+use super::judge::{ReceivedReadings, numbers_in};
 use crate::recipe::TIMEOUT;
-use crate::recipe::site::{Server, Site};
+use crate::recipe::site::{RecipeSite, Server};
 
 type Numbers = Arc<Mutex<Vec<u64>>>;
 
-/// The final receivers of a [`Site`].
+/// The final receivers of a [`RecipeSite`].
 pub(super) struct Receivers {
     recipe: String,
     /// What the subscriber of each server has got. The other servers are asked.
@@ -24,7 +24,7 @@ pub(super) struct Receivers {
 
 impl Receivers {
     /// Subscribes at each server that keeps no messages.
-    pub(super) async fn start(recipe: &str, site: &Site) -> Self {
+    pub(super) async fn start(recipe: &str, site: &RecipeSite) -> Self {
         let mut tasks = JoinSet::new();
         let mut subscribers = Vec::new();
         for other in &site.others {
@@ -44,7 +44,7 @@ impl Receivers {
     }
 
     /// What each of them has now.
-    pub(super) async fn received(&self, site: &Site) -> Vec<Received> {
+    pub(super) async fn received(&self, site: &RecipeSite) -> Vec<ReceivedReadings> {
         let mut all = Vec::new();
         for (other, subscriber) in site.others.iter().zip(&self.subscribers) {
             let numbers = match (subscriber, &other.server) {
@@ -54,7 +54,7 @@ impl Receivers {
                 (None, Server::Listener(_)) => continue,
                 (None, server) => numbers_in(&content(server).await),
             };
-            all.push(Received {
+            all.push(ReceivedReadings {
                 receiver: other.address,
                 numbers,
                 is_subscriber: subscriber.is_some(),
@@ -68,7 +68,7 @@ impl Receivers {
         if self.recipe == "folder" {
             let config = site.bridges[0].installation.config_path();
             let rows = SeaweedFs::read_folder(&config.with_file_name("telemetry")).await;
-            all.push(Received {
+            all.push(ReceivedReadings {
                 receiver: "the folder",
                 numbers: numbers_in(&format!("{rows:?}")),
                 is_subscriber: false,

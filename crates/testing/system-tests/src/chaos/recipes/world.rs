@@ -6,12 +6,12 @@ use bridge_testkit::{CutMode, Proxy, RawClient, RawPublish, SeededRng};
 use serde_json::Value;
 use tokio::time::sleep;
 
-use super::judge::{NUMBERS, Published, RecipeJudgement, Reported, judge, numbers_in};
+use super::judge::{NUMBERS, PublishedReading, RecipeJudgement, ReportedLosses, judge, numbers_in};
 use super::receivers::Receivers;
 use super::{ALLOW_ALL, Phase, RecipePlan};
 use crate::recipe::TIMEOUT;
-use crate::recipe::catalog::Measurement;
-use crate::recipe::site::{Server, Site};
+use crate::recipe::catalog::DeviceMeasurement;
+use crate::recipe::site::{RecipeSite, Server};
 
 /// How long a fault lasts after the bridge has got its readings.
 const FAULT: Duration = Duration::from_secs(2);
@@ -23,11 +23,11 @@ const READINGS_IN_AN_OVERFLOW: usize = 1_200;
 
 struct World<'a> {
     plan: &'a RecipePlan,
-    site: Site,
+    site: RecipeSite,
     receivers: Receivers,
     devices: RawClient,
     random: SeededRng,
-    published: Vec<Published>,
+    published: Vec<PublishedReading>,
     /// The count of received messages at which the bridge has all that was published.
     awaited: u64,
 }
@@ -35,7 +35,7 @@ struct World<'a> {
 /// Returns the judgement, and the logs of the bridges.
 pub(super) async fn play(program: &'static str, plan: &RecipePlan) -> (RecipeJudgement, String) {
     let recipe = (plan.name.as_str(), plan.text.as_str());
-    let site = Site::start(program, recipe, || plan.brokers.builder(), true).await;
+    let site = RecipeSite::start(program, recipe, || plan.brokers.builder(), true).await;
     let devices = RawClient::connect(site.source_port(), "devices").await;
     let mut world = World {
         plan,
@@ -144,7 +144,7 @@ impl World<'_> {
     /// The messages of a new reading. Later measurements of its device close its window.
     fn next_reading(&mut self, phase: Phase, qos: u8, is_state: bool) -> Vec<RawPublish> {
         let number = NUMBERS.start + self.published.len() as u64;
-        self.published.push(Published {
+        self.published.push(PublishedReading {
             number,
             qos,
             phase,
@@ -162,7 +162,7 @@ impl World<'_> {
             vec![now]
         };
         let message = |(earlier, time)| {
-            let measurement = Measurement {
+            let measurement = DeviceMeasurement {
                 device: &device,
                 earlier,
                 time,
@@ -270,7 +270,7 @@ impl World<'_> {
     async fn until_recovered(&self) -> RecipeJudgement {
         let began = Instant::now();
         loop {
-            let mut reported = Reported::default();
+            let mut reported = ReportedLosses::default();
             for recipe in &self.site.bridges {
                 let metrics = recipe.bridge.metrics().await;
                 let reason = [("reason", "broker_dropped")];
