@@ -7,7 +7,7 @@ use bridge_control::{ControlError, InjectTarget, RedriveVerdict};
 use bridge_core::{ManualClock, Message, Timestamp, Topic};
 use bridge_runtime::{DeliveryMode, OnFull};
 use bridge_runtime_fixture::{Setup, SinkReply, key, name, wait_until};
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use crate::controlled::StartControlled as _;
 
@@ -63,6 +63,40 @@ async fn a_paused_binding_queues_and_goes_on_in_order() {
     assert_eq!(
         control.pause(&key("none")),
         Err(ControlError::NoSuchBinding)
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn i32_a_pause_hides_neither_a_silent_destination_nor_a_lost_connection() {
+    let fixture = Setup::new(DeliveryMode::StoreAndForward).start_controlled();
+    fixture.go_live().await;
+    let conditions_soon = async || {
+        for _ in 0..5 {
+            fixture.runtime.overview().status();
+            sleep(Duration::from_secs(1)).await;
+        }
+        let conditions = fixture.runtime.overview().status().conditions;
+        let mut kinds: Vec<_> = conditions.iter().map(|it| it.kind.to_string()).collect();
+        kinds.sort();
+        kinds
+    };
+    fixture.sink().policy(|_| SinkReply::Hold);
+    fixture.source.arrive_many(2, "t");
+    wait_until("both are in flight", || fixture.sink().held() == 2).await;
+    fixture.control().pause(&key("b0")).unwrap();
+    fixture.source.arrive_many(3, "t");
+    assert_eq!(
+        conditions_soon().await,
+        ["binding_paused", "destination_stalled"]
+    );
+    fixture.sink().policy(|_| SinkReply::Accept);
+    fixture.sink().release();
+    conditions_soon().await;
+    assert_eq!(conditions_soon().await, ["binding_paused"]);
+    fixture.sink().cut();
+    assert_eq!(
+        conditions_soon().await,
+        ["binding_paused", "destination_down"]
     );
 }
 

@@ -80,6 +80,18 @@ impl BindingFacts<'_> {
     pub(crate) fn symptoms(&self) -> Vec<Symptom> {
         let store = self.store();
         let mut sending = self.sending(store.is_some());
+        let mut outage_during_pause = None;
+        if let Some(since) = self.lane.paused {
+            let summary = format!("an operator has paused {BINDINGS}");
+            let pause = Symptom::new(Type::BindingPaused, summary).since(since);
+            // A pause does not hide an outage: the operator has to know that a resume would not help.
+            outage_during_pause = sending.replace(pause).filter(|symptom| {
+                matches!(
+                    symptom.kind,
+                    Type::DestinationDown | Type::DestinationStalled
+                )
+            });
+        }
         // A queue that is full for a moment, for example with one large message, delays nothing.
         let overflows = self.trend.overflowing.lasts(self.now.monotonic) >= STUCK_AFTER / 3;
         let full = self
@@ -103,6 +115,7 @@ impl BindingFacts<'_> {
             self.held_dead_letters()
                 .or_else(|| self.lost_dead_letters()),
             sending,
+            outage_during_pause,
             self.failing_step(),
             self.kept_qos_0(),
         ];
@@ -181,13 +194,9 @@ impl BindingFacts<'_> {
         }
     }
 
-    /// What delays the messages on their way to the destination.
+    /// What delays the messages on their way to the destination, apart from a pause.
     fn sending(&self, store_fails: bool) -> Option<Symptom> {
         let (lane, session) = (self.lane, &self.spec.sink);
-        if let Some(since) = lane.paused {
-            let summary = format!("an operator has paused {BINDINGS}");
-            return Some(Symptom::new(Type::BindingPaused, summary).since(since));
-        }
         let Some((link, outage)) = self.link else {
             let summary =
                 format!("messages of {BINDINGS} wait at this replica, which is on standby");

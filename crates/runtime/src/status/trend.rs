@@ -64,7 +64,9 @@ impl BindingTrend {
         now: Duration,
     ) {
         let activity = &lane.activity;
-        let may_send = lane.paused.is_none() && lane.phase != LanePhase::LinkDown && !awaits_turn;
+        // A paused binding waits only for the answers to the messages that it has sent before.
+        let is_idle = lane.paused.is_some() && lane.in_flight == 0;
+        let may_send = !is_idle && lane.phase != LanePhase::LinkDown && !awaits_turn;
         self.overflowing.update(lane.waits_for_room, 0, now);
         self.sending
             .update(lane.has_waiting && may_send, activity.verdicts, now);

@@ -482,6 +482,12 @@ fn an_outage_behind_a_silent_line_has_to_be_reported_once_the_pause_ends() {
     assert!(!is_unreported(&format!("{long}\n{silence}\n{outage}")));
     assert!(is_unreported(&format!("{short}\n{silence}\n{outage}")));
     assert!(is_unreported(&format!("{long}\n{outage}")));
+    let halt = "at 2s for 20s halt cloud";
+    assert!(!is_unreported(&format!("{long}\n{halt}")));
+    assert!(is_unreported(&format!("{short}\n{halt}")));
+    assert!(is_unreported(&format!(
+        "{halt}\nat 3s for 19s pause bridge"
+    )));
 }
 
 #[test]

@@ -111,14 +111,15 @@ pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judg
     }
 }
 
-/// From when the bridge can notice `outage`. A silent line does not tell that its destination is gone,
+/// From when the bridge can notice `outage`. A silent line or a halted server does not tell that it is gone,
 /// and a paused binding sends nothing that could stay unanswered. The pause is the condition until it ends.
 fn noticeable_from(outage: &TimedFault, history: &RunHistory) -> Duration {
     let mut earlier = history.faults.iter().filter(|it| it.start <= outage.start);
     let pause = earlier
         .clone()
         .find(|it| it.kind == FaultKind::Pause && outage.start < it.end);
-    let is_silent = earlier.any(|it| it.kind == FaultKind::HalfOpen && it.node == outage.node);
+    let is_silent = outage.kind == FaultKind::Halt
+        || earlier.any(|it| it.kind == FaultKind::HalfOpen && it.node == outage.node);
     match pause {
         Some(pause) if is_silent && outage.node == Node::Cloud => pause.end,
         _ => outage.start,
