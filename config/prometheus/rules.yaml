@@ -172,7 +172,7 @@ groups:
             bridge_session_lost_total == last_over_time(bridge_session_lost_total[1h] offset 1h)
             and on (job, instance) changes(process_start_time_seconds[2h]) == 0
           )
-          or bridge_session_dropped_total{reason=~"deleted_unread|broker_dropped|overflow|too_large"} > 0 unless (
+          or bridge_session_dropped_total > 0 unless (
             bridge_session_dropped_total == last_over_time(bridge_session_dropped_total[1h] offset 1h)
             and on (job, instance) changes(process_start_time_seconds[2h]) == 0
           )

@@ -424,6 +424,22 @@ tests:
               summary: Session plant of b:9090 has lost messages before the bridge could take them
               runbook: alerts.md#bridgemessageslostatsource
 
+  - name: BridgeMessagesLostAtSource for messages of QoS 0
+    interval: 1m
+    input_series:
+      - { series: 'process_start_time_seconds{job="bridge", instance="a:9090"}', values: 100x200 }
+      - { series: 'bridge_session_dropped_total{reason="qos0_overflow", job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x69 40x130 }
+    alert_rule_test:
+      - { alertname: BridgeMessagesLostAtSource, eval_time: 69m30s }
+      - alertname: BridgeMessagesLostAtSource
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: { severity: ticket, job: bridge, instance: "a:9090", session: plant, role: reader, reason: qos0_overflow }
+            exp_annotations:
+              summary: Session plant of a:9090 has lost messages before the bridge could take them
+              runbook: alerts.md#bridgemessageslostatsource
+      - { alertname: BridgeMessagesLostAtSource, eval_time: 140m }
+
   - name: BridgeClientIdTaken
     interval: 1m
     input_series:
