@@ -430,3 +430,20 @@ async fn i34_large_entries_behind_small_ones_stay_within_the_memory_budget() {
     let peak = site.bridge.peak_memory_mib();
     assert!(peak < 64 + 32, "{peak} MiB");
 }
+
+#[tokio::test]
+async fn i43_a_loop_between_two_bridges_without_mqtt_ends_by_itself() {
+    let redis = RedisServer::start().await;
+    let session = format!("url: '{}'", redis.source().0);
+    let route = "from: { session: other, topics: [east] }, bindings: { out: { session: other, stream: west } }";
+    let there = ConformanceSetup::start(executable(), &session, route).await;
+    let route = "from: { session: other, topics: [west] }, bindings: { back: { session: other, stream: east } }";
+    let _back = ConformanceSetup::start(executable(), &session, route).await;
+
+    redis.call("XADD east * payload x").await;
+    there
+        .until(|ledger| (ledger.delivered, ledger.dead_letters) == (1, 1))
+        .await;
+    assert_eq!(redis.call("XLEN west").await, 1);
+    assert_eq!(redis.call("XLEN east").await, 2);
+}

@@ -1,4 +1,4 @@
-//! What a binding to MQTT changes in a message by default, so that no message is lost unseen or goes round
+//! What a binding changes in a message by default, so that no message is lost unseen or goes round
 //! for ever (I43): it [raises QoS 0](crate::delivery::policy::Qos0Fallback), and it
 //! [marks the message](crate::route::loop_mark).
 

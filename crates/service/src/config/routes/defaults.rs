@@ -9,6 +9,7 @@ use bridge_transport::{Protocol, SessionConfig};
 use bridge_transport_kit::{BridgeContext, ConfiguredSession};
 
 use super::PendingRoute;
+use crate::events::EventSession;
 
 /// The bytes of a queue in a database. The bridge cannot see the disk of the database, and a full disk would
 /// stop the leases and the deliveries too.
@@ -37,8 +38,9 @@ pub(super) fn apply(
         if !section.has("max_in_flight") {
             binding.max_in_flight = max_in_flight(binding, session);
         }
-        binding.envelope.loop_mark = marks_loops(binding, session).then(|| {
-            let ends = sessions.get(&spec.source).into_iter().chain([session]);
+        let source = sessions.get(&spec.source);
+        binding.envelope.loop_mark = marks_loops(binding, source, session).then(|| {
+            let ends = source.into_iter().chain([session]);
             loop_mark(bridge.instance, &binding.queue_key, ends)
         });
     }
@@ -68,16 +70,32 @@ fn max_in_flight(binding: &BindingSpec, session: &ConfiguredSession) -> NonZeroU
         .max(batches.unwrap_or(NonZeroU16::MIN))
 }
 
-/// A mark needs user properties, which MQTT 5 and bundles have. With `max_hops` or a header of that name,
-/// the file has decided.
-fn marks_loops(binding: &BindingSpec, session: &ConfiguredSession) -> bool {
-    let Some(mqtt) = session.session.downcast_ref::<SessionConfig>() else {
-        return false;
-    };
+/// One mark ends a loop. A loop through MQTT gets it at the binding to MQTT, so a binding to another system
+/// adds one only if its source is another system too.
+fn marks_loops(
+    binding: &BindingSpec,
+    source: Option<&ConfiguredSession>,
+    destination: &ConfiguredSession,
+) -> bool {
+    // With `max_hops` or a header of that name, the file has decided.
     let mut headers = binding.envelope.headers.iter();
-    let is_declared = binding.max_hops.is_some()
-        || headers.any(|(name, _)| name.eq_ignore_ascii_case(LOOP_PROPERTY));
-    !is_declared && (mqtt.protocol == Protocol::V5 || binding.bundling().is_some())
+    if binding.max_hops.is_some()
+        || headers.any(|(name, _)| name.eq_ignore_ascii_case(LOOP_PROPERTY))
+    {
+        return false;
+    }
+    match destination.session.downcast_ref::<SessionConfig>() {
+        // A mark needs user properties, which MQTT 5 and bundles have.
+        Some(mqtt) => mqtt.protocol == Protocol::V5 || binding.bundling().is_some(),
+        None => is_other_system(destination) && source.is_some_and(is_other_system),
+    }
+}
+
+/// Whether this session is not MQTT, and bridges can both write to its system and read from it.
+fn is_other_system(configured: &ConfiguredSession) -> bool {
+    let is_mqtt = configured.session.downcast_ref::<SessionConfig>().is_some();
+    let is_events = configured.session.downcast_ref::<EventSession>().is_some();
+    !is_mqtt && !is_events && !configured.servers.is_empty()
 }
 
 /// A mark that stays the same across restarts. The bridges of a chain may have the same names, but then they

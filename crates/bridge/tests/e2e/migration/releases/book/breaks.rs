@@ -83,6 +83,11 @@ pub(super) const BREAKS: &[Break] = &[
     },
     Break {
         error: None,
+        gain: "a loop without MQTT ends by itself",
+        step: "remove that header as above",
+    },
+    Break {
+        error: None,
         gain: "a message without a route is not lost",
         step: "list topics that you want to drop in `from.except`",
     },
