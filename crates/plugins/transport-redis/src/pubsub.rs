@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_config::Cursor;
+use bridge_core::escape::{is_unfit_for_mqtt, push_percent_encoded};
 use bridge_core::{Answer, BoxFuture, Envelope, Message, Refusal, Topic, TopicFilter};
 use bridge_transport_kit::{
     Activity, AnswerLimit, BatchSlot, Batching, Description, LinkFault, LoginSettings,
@@ -190,6 +191,25 @@ async fn log_in(
     socket::log_in(settings, &settings.url.address, own.username(), &login).await
 }
 
+/// Only the separator begins a level. Characters that a level cannot have are percent-encoded, so that the
+/// channels `a/b` and `a+b` do not get one topic.
+fn topic_of(channel: &str, separator: &str) -> Option<Topic> {
+    let mut topic = String::with_capacity(channel.len());
+    for (index, level) in channel.split(separator).enumerate() {
+        if index > 0 {
+            topic.push('/');
+        }
+        for c in level.chars() {
+            if matches!(c, '/' | '+' | '#') || is_unfit_for_mqtt(c) {
+                push_percent_encoded(&mut topic, c);
+            } else {
+                topic.push(c);
+            }
+        }
+    }
+    Topic::parse(&topic).ok()
+}
+
 // === impl PubSubSender ===
 
 impl PubSubSender {
@@ -326,12 +346,7 @@ impl Subscriber {
             ),
             _ => return Some(value),
         };
-        let is_unfit =
-            |c| matches!(c, '+' | '#' | '/') || bridge_core::escape::is_unfit_for_mqtt(c);
-        let levels: Vec<_> = (text(channel).split(&self.settings.options.separator))
-            .map(|level| level.replace(is_unfit, "_"))
-            .collect();
-        let topic = Topic::parse(&levels.join("/")).ok()?;
+        let topic = topic_of(&text(channel), &self.settings.options.separator)?;
         // Redis sends a copy for each subscription, and only that of the first filter counts.
         let is_parent = |filter: &TopicFilter| filter.levels().count() > topic.levels().count();
         let mut matching = granted.iter().filter(|(filter, _)| filter.matches(&topic));

@@ -51,8 +51,12 @@ async fn the_recipe_carries_a_reading_out_and_a_command_back_and_check_says_at_m
     assert!(line.ends_with(r#""sensors:boiler","21.5""#), "{line}");
     assert_eq!(recipe::next(&mut reader, 1).await, ["commands/pump stop"]);
     // Only the separator begins a level, or a filter with `+` would miss this channel.
-    redis.call("PUBLISH commands:a/b go").await;
-    assert_eq!(recipe::next(&mut reader, 1).await, ["commands/a_b go"]);
+    // Each of these channels has a topic of its own.
+    for (name, level) in [("a/b", "a%2Fb"), ("a+b", "a%2Bb"), ("a_b", "a_b")] {
+        redis.call(&format!("PUBLISH commands:{name} go")).await;
+        let expected = format!("commands/{level} go");
+        assert_eq!(recipe::next(&mut reader, 1).await, [expected]);
+    }
 }
 
 #[tokio::test]
@@ -73,7 +77,7 @@ async fn i27_i29_overlapping_filters_double_nothing_and_a_refusal_and_a_gap_are_
     arrivals.sort();
     assert_eq!(
         arrivals,
-        ["a/1/b 1", "all/a/1/2/b 2", "all/a/1/b 1", "all/a/_ 3"]
+        ["a/1/b 1", "all/a/%23 3", "all/a/1/2/b 2", "all/a/1/b 1"]
     );
 
     redis.call("ACL SETUSER me &secret").await;

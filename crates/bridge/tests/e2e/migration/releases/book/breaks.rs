@@ -113,6 +113,11 @@ pub(super) const BREAKS: &[Break] = &[
     },
     Break {
         error: None,
+        gain: "a message of one Redis channel does not get the topic of another one",
+        step: "subscribe to `pump%2F1`",
+    },
+    Break {
+        error: None,
         gain: "a real finding of `check` stands out",
         step: "use `check --verbose`",
     },
