@@ -5,16 +5,18 @@ pub(crate) mod selection;
 pub(crate) mod time;
 
 use std::env;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context as _;
-use bridge_config::ConfigErrors;
 use bridge_core::quantity::parse_duration;
 use bridge_dlq_admin::types::MAX_WAIT_SECONDS;
 use bridge_service::Config;
 use clap::Args;
+use rustix::process::geteuid;
 
+use crate::exit::UsageError;
 use crate::registry::registry;
 
 /// The heading in `--help` of the options that choose the bridge.
@@ -33,12 +35,29 @@ pub(crate) fn config_help(purpose: &str) -> String {
 
 /// The configuration file: `given` on the command line, else `BRIDGE_CONFIG`, else the first
 /// default file that exists.
-fn find_config(given: Option<&Path>) -> Option<PathBuf> {
+fn find_config(given: Option<&Path>) -> Result<Option<PathBuf>, UsageError> {
+    if let Some(named) = given.map(Path::to_owned).or_else(config_in_environment) {
+        return Ok(Some(named));
+    }
+    if let Some(caller) = env::var("SUDO_UID").ok().and_then(|id| id.parse().ok()) {
+        require_owner(Path::new(LOCAL_CONFIG), &[0, geteuid().as_raw(), caller])?;
+    }
     let defaults = [LOCAL_CONFIG, SYSTEM_CONFIG, OLD_SYSTEM_CONFIG].map(PathBuf::from);
-    given
-        .map(Path::to_owned)
-        .or_else(config_in_environment)
-        .or_else(|| defaults.into_iter().find(|path| path.exists()))
+    Ok(defaults.into_iter().find(|path| path.exists()))
+}
+
+/// Refuses a file or a link that belongs to none of the `trusted` users. Its author could name any file of
+/// the machine as a password, and any server to send it to.
+fn require_owner(file: &Path, trusted: &[u32]) -> Result<(), UsageError> {
+    match file.symlink_metadata() {
+        Ok(found) if !trusted.contains(&found.uid()) => Err(UsageError(format!(
+            "{} in this folder belongs to another user, so sudo does not use it by default; name the \
+             configuration file with --config",
+            file.display()
+        ))),
+        // The file is trusted, or the command does not find it either.
+        _ => Ok(()),
+    }
 }
 
 /// What `BRIDGE_CONFIG` names. If it has the text of a configuration, it names itself: as the name of a
@@ -61,13 +80,13 @@ pub(crate) struct ConfigArgs {
 
 impl ConfigArgs {
     /// The file. If none exists, this is the first default, so that the error names it.
-    pub(crate) fn path(&self) -> PathBuf {
-        find_config(self.config.as_deref()).unwrap_or_else(|| LOCAL_CONFIG.into())
+    pub(crate) fn path(&self) -> Result<PathBuf, UsageError> {
+        Ok(find_config(self.config.as_deref())?.unwrap_or_else(|| LOCAL_CONFIG.into()))
     }
 
     /// Reads and checks the file.
-    pub(crate) fn load(&self) -> Result<Config, ConfigErrors> {
-        Ok(registry().load(&self.path())?.0)
+    pub(crate) fn load(&self) -> anyhow::Result<Config> {
+        Ok(registry().load(&self.path()?)?.0)
     }
 }
 
@@ -82,8 +101,8 @@ pub(crate) struct ConfigFileArgs {
 }
 
 impl ConfigFileArgs {
-    pub(crate) fn path(&self) -> PathBuf {
-        self.file.clone().unwrap_or_else(|| self.option.path())
+    pub(crate) fn path(&self) -> Result<PathBuf, UsageError> {
+        self.file.clone().map_or_else(|| self.option.path(), Ok)
     }
 }
 
@@ -138,7 +157,7 @@ impl ConnectionArgs {
 
     /// The configuration file. The error suggests `options`, and then the variable.
     pub(crate) fn config_file_or(&self, options: &str) -> anyhow::Result<PathBuf> {
-        find_config(self.config.as_deref()).with_context(|| {
+        find_config(self.config.as_deref())?.with_context(|| {
             format!(
                 "which bridge? Use {options} BRIDGE_CONFIG in the environment; there is no \
                  ./{LOCAL_CONFIG} and no {SYSTEM_CONFIG}"
@@ -179,7 +198,7 @@ pub(crate) struct DataDirArgs {
 }
 
 impl DataDirArgs {
-    pub(crate) fn path(&self) -> Result<PathBuf, ConfigErrors> {
+    pub(crate) fn path(&self) -> anyhow::Result<PathBuf> {
         match &self.data_dir {
             Some(folder) => Ok(folder.clone()),
             None => Ok(self.config.load()?.data_dir),
@@ -224,6 +243,29 @@ impl SourceArgs {
         Self {
             data_dir: None,
             connection,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn i43_sudo_does_not_take_the_file_or_the_link_of_another_user() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("file");
+        let link = folder.path().join("link");
+        let own = geteuid().as_raw();
+        let other = own + 1;
+        require_owner(&file, &[other]).unwrap();
+
+        std::fs::write(&file, "").unwrap();
+        std::os::unix::fs::symlink("missing", &link).unwrap();
+        for path in [file, link] {
+            require_owner(&path, &[other, own]).unwrap();
+            let error = require_owner(&path, &[other]).unwrap_err();
+            assert!(error.0.contains("--config"), "{error}");
         }
     }
 }

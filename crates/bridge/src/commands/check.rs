@@ -39,7 +39,7 @@ pub(super) struct CheckArgs {
 
 /// Checks the file, and with `--connect` also the brokers.
 pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
-    let (config, report) = registry().validate(&args.file.path());
+    let (config, report) = registry().validate(&args.file.path()?);
     let denied = args.deny_warnings && report.has_warnings();
     let code = exit::status(config.is_some() && !denied);
     if args.json {

@@ -86,7 +86,7 @@ pub(super) fn run(args: &ExplainArgs) -> anyhow::Result<ExitCode> {
     {
         anyhow::bail!(
             "there is no session `{session}` in {}",
-            args.config.path().display()
+            args.config.path()?.display()
         );
     }
     let topic = Topic::parse(topic)

@@ -53,8 +53,8 @@ enum ReadinessLevel {
 pub(crate) fn run(args: &HealthArgs) -> anyhow::Result<ExitCode> {
     let monitor = match &args.url {
         Some(url) => ProbeTarget::Monitor(of_url(url)?),
-        None => match MonitorSection::read_address(&args.config.path()) {
-            Err(_) if remote::has_socket(&args.config.path()) => of_config(args, None)?,
+        None => match MonitorSection::read_address(&args.config.path()?) {
+            Err(_) if remote::has_socket(&args.config.path()?) => of_config(args, None)?,
             listen => of_config(args, listen?)?,
         },
     };
@@ -76,7 +76,7 @@ pub(crate) fn run(args: &HealthArgs) -> anyhow::Result<ExitCode> {
 }
 
 fn of_config(args: &HealthArgs, listen: Option<SocketAddr>) -> anyhow::Result<ProbeTarget> {
-    let path = args.config.path();
+    let path = args.config.path()?;
     let file = path.display();
     let Some(listen) = listen else {
         return Ok(ProbeTarget::Socket(remote::data_dir(&path)?));

@@ -31,7 +31,7 @@ pub(super) struct RunArgs {
 
 /// Runs the bridge until it is told to stop.
 pub(super) fn run(args: RunArgs) -> anyhow::Result<ExitCode> {
-    let file = ConfigFile::new(args.file.path(), registry().clone());
+    let file = ConfigFile::new(args.file.path()?, registry().clone());
     let (config, warnings) = match file.load() {
         Ok(loaded) => loaded,
         Err(errors) => {

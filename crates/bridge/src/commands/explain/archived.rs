@@ -87,8 +87,9 @@ pub(super) fn run(
     current: &Config,
     since: TimeArg,
 ) -> anyhow::Result<ExitCode> {
+    let file = args.config.path()?;
     // The changed file is going to replace the current one, so its relative paths begin there.
-    let load = |path| registry().load_for(SourceFile::read(path)?, &args.config.path());
+    let load = |path| registry().load_for(SourceFile::read(path)?, &file);
     let changed = args
         .changed
         .as_deref()
@@ -104,10 +105,9 @@ pub(super) fn run(
         state: Some(MessageState::InProgress.as_str().to_owned()),
         ..MessageQuery::default()
     };
-    let (originals, notes) =
-        local::read_or_ask(&SourceArgs::of_file(args.config.path()), async |client| {
-            read(client, &query).await
-        })?;
+    let (originals, notes) = local::read_or_ask(&SourceArgs::of_file(file), async |client| {
+        read(client, &query).await
+    })?;
     ensure!(
         !originals.is_empty(),
         "the archive has no such message{}",

@@ -38,6 +38,11 @@ pub(super) const BREAKS: &[Break] = &[
     },
     Break {
         error: None,
+        gain: "another user cannot give a file to a command that runs with sudo",
+        step: "name such a file with `-c`",
+    },
+    Break {
+        error: None,
         gain: "other users cannot read the payloads in a `file://` destination",
         step: "give the folder a group of that user",
     },
