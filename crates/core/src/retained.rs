@@ -84,7 +84,7 @@ pub enum RetainedError {
     Interrupted,
     /// The retained messages have arrived, but without the mark of a [`RetainedReplay`].
     #[error(
-        "its source has sent {values} retained messages that look like live messages, so steps that \
+        "its source has sent {values} retained messages that look like new messages, so steps that \
          drop repeats have dropped them; use `protocol: 5` and allow the filters that fetch retained messages, or \
          restart the bridge, which clears the state of the steps, and try again"
     )]

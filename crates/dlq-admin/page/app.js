@@ -115,7 +115,7 @@ function failed(problem) {
 function trouble(text) {
 	if (text === '') document.body.classList.remove('stale');
 	at('pulse').classList.toggle('off', text !== '');
-	say(at('pulse'), text === '' ? 'live' : 'no answer');
+	say(at('pulse'), text === '' ? 'up to date' : 'no answer');
 	say(banner, text);
 	banner.hidden = text === '';
 }

@@ -131,7 +131,7 @@ struct SetupArgs {
 enum What {
     /// Measure only the journal, and compare it with a bare file
     Journal(journal::JournalArgs),
-    /// Measure lists of a million dead letters, and live messages while a job moves 100,000
+    /// Measure lists of a million dead letters, and new messages while a job moves 100,000
     DeadLetters,
     /// Pass the traffic of the training through a program. `cargo xtask dist` calls this
     #[command(hide = true)]

@@ -66,8 +66,8 @@ fn render_segments(out: &mut Text, inspection: &Inspection, paint: ColorMode) {
         Column::Left("file"),
         Column::Right("first record"),
         Column::Right("bytes"),
-        Column::Right("live"),
-        Column::Right("dead"),
+        Column::Right("needed"),
+        Column::Right("obsolete"),
     ];
     out.table(columns, rows);
 }

@@ -179,7 +179,7 @@ async fn a_binding_that_is_new_gets_the_values_that_its_source_has_retained() {
         let ledger = BindingLedger::until(
             &bridge,
             ("all", "out"),
-            "the live one is delivered",
+            "the new one is delivered",
             TIMEOUT,
             |ledger| ledger.delivered == ledger.received && ledger.received % 2 == 1,
         )

@@ -217,7 +217,7 @@ fn say(what: &str, times: &[Duration]) {
     let [p50, p90, p99, longest] = [50, 90, 99, 100].map(|percent| at(times, percent));
     let count = times.len();
     println!(
-        "{what}: {count} live messages, p50 {p50:?}, p90 {p90:?}, p99 {p99:?}, longest {longest:?}"
+        "{what}: {count} new messages, p50 {p50:?}, p90 {p90:?}, p99 {p99:?}, longest {longest:?}"
     );
 }
 

@@ -489,8 +489,8 @@ impl<'a> BindingWorker<'a> {
             (Some(token), Some(shared), _) => self.track(shared, |done| {
                 Completion::Retained(done.ok().map(|()| token))
             }),
-            // Acknowledge even if the flush fails, so that a failing disk does not stop live
-            // messages.
+            // Acknowledge even if the flush fails, so that a failing disk does not stop the
+            // live path.
             (Some(token), None, Some(flush)) => {
                 self.track(flush.clone().boxed(), |_| Completion::Retained(Some(token)));
             }

@@ -441,7 +441,7 @@ pub(crate) fn unrecognised_replays(topology: &Topology) -> impl Iterator<Item = 
             "route {} cannot skip the replays of source {}",
             route.name, route.source
         );
-        let cause = format!("the retained messages of {filter} look like live messages");
+        let cause = format!("the retained messages of {filter} look like new messages");
         let symptom = Symptom::new(ConditionType::ReplaysUnrecognised, summary);
         Some(symptom.because(cause).of_session(&route.source))
     })

@@ -60,7 +60,7 @@ pub(super) fn other_version(
         }
         return finding;
     }
-    let text = "the broker refuses the bridge bit; without it, live messages from this broker lose their \
+    let text = "the broker refuses the bridge bit; without it, new messages from this broker lose their \
                 retain flag, and those of a two-way route come back once";
     let mut finding = problem(text, &["bridge_bit: false"]);
     finding.is_problem = !falls_back;
@@ -137,7 +137,7 @@ pub(super) fn denied_fetch(
         return problem(text, &[]);
     }
     let text = format!(
-        "{denied}, so they look like live messages, and steps can drop a restore; allow this filter"
+        "{denied}, so they look like new messages, and steps can drop a restore; allow this filter"
     );
     note(text, &[])
 }

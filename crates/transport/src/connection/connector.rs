@@ -213,7 +213,7 @@ impl BrokerConnector {
                 event = "bridge_bit_refused",
                 session = %self.context.config.name,
                 broker = %self.endpoint(),
-                "the broker refuses the bridge bit: connecting without it. Live messages from this \
+                "the broker refuses the bridge bit: connecting without it. New messages from this \
                  broker lose their retain flag, and those of a two-way route come back once"
             );
         }

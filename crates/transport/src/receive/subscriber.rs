@@ -74,7 +74,7 @@ pub(super) struct SubscriberMachine {
     backoff: FetchBackoff,
     /// When the broker last began to send the retained messages of a filter to all bindings.
     sent_to_all: BTreeMap<TopicFilter, Duration>,
-    /// Set while replays that look like published messages may come on two-way topics.
+    /// Set while replays that look like new messages may come on two-way topics.
     replays: Option<ReplayProgress>,
     requests: VecDeque<(FetchId, RetainedRequest)>,
     settlements: BTreeMap<FetchId, UnsettledFetch>,

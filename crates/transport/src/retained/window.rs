@@ -1,6 +1,6 @@
 //! Follows the replays that a regular subscription brings on two-way topics.
 //!
-//! These replays look like published messages. But each SUBSCRIBE brings at most one for each topic, and it has
+//! These replays look like new messages. But each SUBSCRIBE brings at most one for each topic, and it has
 //! the message that the broker had at that time. So only that many messages are compared with the record, as
 //! it was at that time. The window is open from a SUBSCRIBE until its replays have passed.
 

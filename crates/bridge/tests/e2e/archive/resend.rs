@@ -255,7 +255,7 @@ async fn a_resend_of_100_000_messages_survives_kills_while_new_messages_flow() {
         while reader.recv(TIMEOUT).await.unwrap().text() != round.to_string() {}
         assert!(
             resent.distinct() < COUNT,
-            "the live message has waited for the resend"
+            "the new message has waited for the resend"
         );
         env.bridge.kill().await;
         env.bridge.start_again().await;

@@ -55,7 +55,7 @@ async fn restores_without_a_webhook(broker: MosquittoBuilder, session: &str, fil
     cloud.restart().await;
     until_values(&cloud, 50).await;
     publish(plant.port(), [RawPublish::new("v/0", "2").retained()]).await;
-    eventually("the live value arrives", || {
+    eventually("the new value arrives", || {
         app.accepted().iter().any(|(_, body)| *body == "2")
     })
     .await;

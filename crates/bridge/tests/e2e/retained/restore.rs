@@ -89,7 +89,7 @@ async fn i08_a_restore_that_has_begun_is_finished_after_a_kill_and_only_once() {
         publish(source.port(), [RawPublish::new("v/live", "x")]).await;
         bridge.delivers("all", 1).await;
         // On MQTT 3.1.1 the start causes a replay, which the bridge skips. If the line broke before the
-        // acknowledgements have arrived, the source would repeat it, and it would look like published messages.
+        // acknowledgements have arrived, the source would repeat it, and it would look like new messages.
         let count = |line| source.log()[earlier..].matches(line).count();
         let has_all = || count("PUBLISH to plant (d0, q1") == count("PUBACK from plant");
         eventually("the source has all acknowledgements", has_all).await;

@@ -132,7 +132,7 @@ async fn every_view_has_names_contrast_and_structure_and_fits_a_narrow_window(
         .publish([(); 3].map(|()| RawPublish::new("sensors/line-1/speed", "1")))
         .await;
     page.browser.sees("sensors/line-1/speed").await;
-    checked(&page, "live tail").await;
+    checked(&page, "tap").await;
     for (view, shows) in [
         ("#/dead-letters", "2 dead letters"),
         ("#/dead-letters?search=nothing", "No dead letter matches."),

@@ -1,4 +1,4 @@
-//! The live tail.
+//! The tap, which shows messages while they pass.
 
 use bridge_system_tests::deployment::Deployment;
 use bridge_testkit::{RawPublish, wait_until};

@@ -134,7 +134,7 @@ condition_types! {
     /// The bridge has recently acknowledged messages that no route takes.
     MessagesUnrouted "messages_unrouted", Warning, "BridgeMessagesDropped",
         "`mqtt-bridge dead-letters list --reason unrouted` lists those that were kept; if you need them, add their filter to the route, and redrive them; the broker may have an old subscription, or may change topics";
-    /// A route that skips replays gets them, because they look like published messages.
+    /// A route that skips replays gets them, because they look like new messages.
     ReplaysUnrecognised "replays_unrecognised", Warning, "BridgeSubscriptionRefused",
         "with MQTT 5, allow the filters that fetch retained messages; else add a session with its own login and without `bridge_bit`, let only this route read from it, and name the old session in `from.moved_from`";
     /// A broker does not use QoS 2, although a route asks for it (I39).

@@ -36,7 +36,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 const AT_STOP: &str = "at stop";
 /// The end of the audience of a subscription that has No Local at the broker.
 pub(super) const NO_LOCAL: &str = "\nno_local";
-/// The end of the audience of a two-way filter that may still get replays which look like published messages.
+/// The end of the audience of a two-way filter that may still get replays which look like new messages.
 pub(super) const REPLAYING: &str = "\nreplaying";
 
 /// Filters with their audiences.
@@ -284,7 +284,7 @@ impl KnownFilters {
         self.cache().by_broker.values().all(BTreeMap::is_empty)
     }
 
-    /// The filters for which a broker may still have replays that look like published messages.
+    /// The filters for which a broker may still have replays that look like new messages.
     ///
     /// Without a record, these are all `wanted` two-way filters: a full disk may have kept an earlier process
     /// from writing it.

@@ -1,7 +1,7 @@
 //! Avoids a new SUBSCRIBE for the two-way routes of an MQTT 3.1.1 session after an orderly restart.
 //!
 //! After a SUBSCRIBE, the broker would send all its retained messages. With the bridge bit they
-//! look like published messages, and they could replace newer retained messages at the other broker. So
+//! look like new messages, and they could replace newer retained messages at the other broker. So
 //! a stop notes the subscriptions that the broker certainly has, and the next start removes the
 //! note before it connects.
 

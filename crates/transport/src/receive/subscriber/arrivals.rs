@@ -83,7 +83,7 @@ impl SubscriberMachine {
         self.fetches.values()
     }
 
-    /// The filters whose replays look like published messages.
+    /// The filters whose replays look like new messages.
     pub(in crate::receive) fn unrecognised_replays(&self) -> Vec<TopicFilter> {
         let filters = self.tracker.unrecognised();
         (filters.filter(|_| !self.tracker.flag_is_proof()).cloned()).collect()

@@ -377,7 +377,7 @@ impl SubscriberMachine {
                     filter = asked.filter.as_str(),
                     reason = %code,
                     "the broker refuses a filter that fetches retained messages; the bridge gets them \
-                     with the filter of the route, where they look like live messages"
+                     with the filter of the route, where they look like new messages"
                 );
             } else if let Some(job) = &mut self.connection.job {
                 job.granted.insert(asked.filter.clone());
@@ -394,7 +394,7 @@ impl SubscriberMachine {
                 event = "retained_fetch_slow",
                 session = %self.config.name,
                 seconds = took.as_secs(),
-                "live messages have waited behind the retained messages; the broker has dropped some if its \
+                "new messages have waited behind the retained messages; the broker has dropped some if its \
                  queue has no room for this time; raise its limit"
             );
         }

@@ -174,7 +174,7 @@ impl ReplayTracker {
         self.at_limit.take()
     }
 
-    /// The filters whose latest replay has brought retained messages that look like published messages.
+    /// The filters whose latest replay has brought retained messages that look like new messages.
     pub(in crate::receive) fn unrecognised(&self) -> impl Iterator<Item = &TopicFilter> {
         let unmarked = self
             .latest
