@@ -113,7 +113,7 @@ reload:
 #     delimiter: ","
 
 # Confirms that you give messages up. The bridge refuses a reload that would drop the messages of a binding or session,
-# or leave them behind. To allow the reload, add the id of that binding or session here, in the same edit. An id that is
+# or leave them behind. To allow the reload, add the `id` of that binding or session here, in the same edit. An `id` that is
 # already in the list confirms no later edit.
 # You can also list a client id that you no longer use. The bridge then stops reporting `session_left_behind` or
 # `member_away` for that client id. See docs/src/changes.md.
@@ -199,7 +199,7 @@ lease:
   allow_plaintext_credentials: false
 
   # The name of the lease: the same for all replicas of a bridge, and different for every other bridge. The default is
-  # the id of the bridge.
+  # bridge.id.
   name: plant-7
 
   # How long the lease lasts without a renewal. After a crash, no replica is active for about this time.
@@ -251,7 +251,7 @@ sessions:
     # true: if a broker refuses the bridge bit, the session connects without it.
     # bridge_bit_fallback: false
 
-    # Required. The client id. If the session has two connections, the connection that reads has this id.
+    # Required. The client id. If the session has two connections, the connection that reads has this one.
     client_id: plant-7
 
     # Gives a session that is both read from and written to a second connection, which writes with this client id.
@@ -448,13 +448,13 @@ sessions:
 
     # In place of a password: the bridge gets tokens from an OAuth 2 server, and renews them. See docs/src/logins.md.
     # oauth2:
-    #   # Required. The URL that issues tokens, and the id of the client.
+    #   # Required. The URL that issues tokens, and the name under which it knows the bridge.
     #   token_url: https://login.example.com/token
     #   client_id: plant-7
     #   # Required: one of the two.
     #   client_secret_file: /run/secrets/oauth2
     #   # client_secret: ${CLIENT_SECRET}
-    #   # How the id and the secret are sent: basic (in the header Authorization) or body.
+    #   # How `client_id` and the secret are sent: basic (in the header Authorization) or body.
     #   client_authentication: basic
     #   # Example. The scopes, separated by spaces, and the audience, which some servers require.
     #   scope: telemetry.write
@@ -657,7 +657,7 @@ routes:
         # The default is none if the source or the destination is HTTP, and else all.
         forward_headers: [unit, "x-device-*"]
 
-        # The header for the id of the message, so that receivers can drop duplicates. "" means none. The default is
+        # The header for the message id, so that receivers can drop duplicates. "" means none. The default is
         # bridge-message-id, and none for MQTT.
         id_header: message-id
 

@@ -239,7 +239,7 @@ groups:
           runbook: alerts.md#bridgedatabasefails
 
       - alert: BridgeNoActiveReplica
-        # All replicas of a bridge have the same id. One job may have several bridges, each with its own lease.
+        # All replicas of a bridge have the same bridge.id. One job may have several bridges, each with its own lease.
         expr: max by (job, bridge) (bridge_lease_held * on (job, instance) group_left (bridge) bridge_build_info) == 0
         for: 2m
         labels: { severity: page }

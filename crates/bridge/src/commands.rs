@@ -85,7 +85,7 @@ enum Command {
     /// Show the state of a bridge: what is wrong, its sessions, and what waits at each binding
     #[command(after_help = exit::HELP)]
     Status(status::StatusArgs),
-    /// Find messages by what they say, or by topic, time, id or key, and say what became of them
+    /// Find messages by content, topic, time, message id or key, and say what became of them
     #[command(after_help = format!("{}\n\n{}", help::FIND, find::EXIT_HELP))]
     Find(Box<find::FindArgs>),
     /// Show messages as they pass through the bridge: delivered, queued, refused or dropped

@@ -37,13 +37,13 @@ pub enum InvalidEntryId {
     #[error("an entry is named `route~binding~number~tag`, as in telemetry~cloud~4711~9c1f03ab")]
     Parts,
     /// The route or the binding is not a valid name.
-    #[error("the id of an entry names its route and its binding")]
+    #[error("an entry id names its route and its binding")]
     Name(#[from] InvalidName),
     /// The number is missing or not written in the usual way.
-    #[error("the number in the id of an entry is 1 or more, without leading zeros")]
+    #[error("the number in an entry id is 1 or more, without leading zeros")]
     Number,
     /// The tag is not written in the usual way.
-    #[error("the id of an entry ends with eight hexadecimal digits in lower case")]
+    #[error("an entry id ends with eight hexadecimal digits in lower case")]
     Tag,
 }
 

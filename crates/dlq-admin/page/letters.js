@@ -442,7 +442,7 @@ function filterForm(wanted) {
 					type: 'search',
 					name: 'search',
 					value: wanted.search ?? '',
-					placeholder: 'sensors/+/temperature, or the id of a message',
+					placeholder: 'sensors/+/temperature, or a message id',
 					autocapitalize: 'none',
 					spellcheck: 'false',
 				}),

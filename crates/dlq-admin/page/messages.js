@@ -468,7 +468,7 @@ function form(wanted) {
 			'div',
 			{ class: 'wide' },
 			field(
-				'A text in the message, its topic, or its id',
+				'A text in the message, its topic, or its message id',
 				h('input', {
 					type: 'search',
 					name: 'search',

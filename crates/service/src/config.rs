@@ -161,7 +161,7 @@ struct RootSection {
     #[serde(rename = "tables")]
     _tables: Option<Sections>,
     /// Confirms that you give messages up. To allow a reload that drops the messages of a binding or session, or leaves
-    /// them behind, add its id here in the same edit. You can also list a client id that you no longer use; the bridge
+    /// them behind, add its `id` here in the same edit. You can also list a client id that you no longer use; the bridge
     /// then stops reporting `session_left_behind` or `member_away` for it.
     #[serde(default)]
     removed: Vec<String>,

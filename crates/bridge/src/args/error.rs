@@ -19,7 +19,7 @@ pub(crate) enum InvalidArgument {
          runs, use --offline with --config"
     )]
     FolderAsTopic,
-    #[error("this is the id of a message, not a topic: use --id")]
+    #[error("this is a message id, not a topic: use --id")]
     MessageIdAsTopic,
     #[error(
         "it must be a local time such as 03:00 or '2026-11-30 03:00', a time with its zone such as \

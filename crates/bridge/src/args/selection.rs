@@ -25,7 +25,7 @@ const MAX_PAYLOAD: u64 = 256 << 20;
 #[derive(Debug, Args)]
 #[group(id = "selection")]
 pub(crate) struct SelectionArgs {
-    /// A topic, which may have wildcards, or ids of entries such as telemetry~cloud~4711~9c1f03ab. The topic
+    /// A topic, which may have wildcards, or entry ids such as telemetry~cloud~4711~9c1f03ab. The topic
     /// is the one at the source; `find` also accepts the one at the destination
     #[arg(value_name = "TOPIC|ENTRY", help_heading = HEADING)]
     subjects: Vec<Subject>,
@@ -35,7 +35,7 @@ pub(crate) struct SelectionArgs {
     /// Only messages for which this jq expression is true, such as '.order == 4711'
     #[arg(long = "where", value_name = "EXPRESSION", value_parser = NonEmptyStringValueParser::new(), help_heading = HEADING)]
     condition: Option<String>,
-    /// Only the message with this id, and the messages that were made from it
+    /// Only the message with this message id, and those that come from it
     #[arg(long, value_name = "ID", help_heading = HEADING)]
     id: Option<MessageId>,
     /// Only messages with this trail key, such as ORDER-4711. `trail_key` of a route says where its

@@ -515,7 +515,7 @@ impl<'a> BindingMatch<'a> {
             (name.clone(), value)
         };
         let parameter = |pair: &(String, Template)| render(pair, pair.0.starts_with("query."));
-        let id = |name: &String| (name.clone(), "<the id of the message>".to_owned());
+        let id = |name: &String| (name.clone(), "<the message id>".to_owned());
         let sent = run
             .iter()
             .flat_map(|run| results.iter().map(|it| run.trial.outgoing(it)));

@@ -22,7 +22,7 @@ pub(super) const SPLIT_WARNING: &str =
 
 /// The arguments of `mqtt-bridge resend`.
 #[derive(Debug, Args)]
-#[command(mut_arg("binding", |arg| arg.help("The binding that gets the messages, such as telemetry/cloud. The id of a dead letter names it too")))]
+#[command(mut_arg("binding", |arg| arg.help("The binding that gets the messages, such as telemetry/cloud. An entry id names it too")))]
 pub(crate) struct ResendArgs {
     #[command(flatten)]
     selection: SelectionArgs,

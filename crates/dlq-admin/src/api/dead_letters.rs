@@ -141,7 +141,7 @@ pub(crate) async fn show(
     let found = app.control.get(&id).await.map_err(Problem::from);
     let found = found.and_then(|found| {
         found.ok_or_else(|| {
-            Problem::not_found("there is no such dead letter; it may have been redriven or deleted, or its id is of another store")
+            Problem::not_found("there is no such dead letter; it may have been redriven or deleted, or its entry id is of another store")
         })
     });
     act.ended(if found.is_ok() {

@@ -306,8 +306,9 @@ fn shown(page: &FoundPage) -> String {
 }
 
 fn entry(text: &str) -> Result<EntryId, Problem> {
-    text.parse()
-        .map_err(|why| Problem::not_found(format!("no message with this id waits here: {why}")))
+    text.parse().map_err(|why| {
+        Problem::not_found(format!("no message with this entry id waits here: {why}"))
+    })
 }
 
 /// With a shared queue, only the replica at which a message waits can act on it.
@@ -345,7 +346,7 @@ async fn not_found(app: &AppState, id: &EntryId) -> Problem {
     Problem::not_found(match app.control.get(id).await {
         Ok(Some(_)) => "it is a dead letter, which `mqtt-bridge dead-letters` can show and redrive",
         _ => {
-            "the message no longer waits there, or its id belongs to another store; search again to see what became of it"
+            "the message no longer waits there, or its entry id belongs to another store; search again to see what became of it"
         }
     })
 }

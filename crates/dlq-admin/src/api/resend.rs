@@ -238,7 +238,7 @@ impl RecordedRequest {
                 let wrong = || {
                     invalid(
                         "dead_letter_ids",
-                        "each one must be the id of a dead letter of this binding",
+                        "each one must be the entry id of a dead letter of this binding",
                     )
                 };
                 Ok(Some(Selection::Ids(ids.ok_or_else(wrong)?)))

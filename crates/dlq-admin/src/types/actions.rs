@@ -59,7 +59,7 @@ pub struct ActionView {
     /// have been done completely, partly or not at all.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub outcome: Option<String>,
-    /// With `id`: the ids of the entries, by their outcome. `requested` has those of the request.
+    /// With `id`: the entry ids, by their outcome. `requested` has those of the request.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub entries: BTreeMap<String, Vec<String>>,
 }

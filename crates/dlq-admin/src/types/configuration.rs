@@ -60,7 +60,7 @@ pub struct PlannedBinding {
 /// What would happen to the messages of a queue. A number is null if it is not known.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct PlannedQueue {
-    /// Its ids, as `route/binding@session@bridge`.
+    /// Its `id` settings, as `route/binding@session@bridge`.
     pub queue: String,
     /// The binding of the new file that sends it, as `route/binding`.
     pub binding: Option<String>,

@@ -9,7 +9,7 @@ use super::messages::{MessageQuery, PropertiesView};
 /// One dead letter without its payload.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct DeadLetterView {
-    /// The id for all calls. It needs no escaping in a URL.
+    /// The entry id, which all calls take. It needs no escaping in a URL.
     #[schema(example = "telemetry~cloud~4711~9c1f03ab")]
     pub id: String,
     /// The route.
@@ -22,12 +22,12 @@ pub struct DeadLetterView {
     #[schema(value_type = bool, required)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub configured: Option<bool>,
-    /// The id of the message.
+    /// The message id.
     pub message_id: String,
     /// The earlier dead letter, if this one was redriven or imported.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cause: Option<CauseView>,
-    /// The id of the received message, if the dead letter is a result of steps. A redrive sends the
+    /// The message id of the received message, if the dead letter is a result of steps. A redrive sends the
     /// same result again; a resend runs the present steps on the original.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub original_id: Option<String>,
@@ -76,7 +76,7 @@ pub struct DeadLetterView {
 /// The earlier dead letter of a message.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct CauseView {
-    /// The id that the message had then.
+    /// The message id that it had then.
     pub message_id: String,
     /// How often it has been redriven, including that time.
     pub redrives: u32,
@@ -125,7 +125,7 @@ pub struct DeadLetterPage {
     /// On how many dead letters `where` has failed while this page was read. They do not count as matches.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expression_failures: Option<u64>,
-    /// The ids of entries that cannot be read, because the disk has lost them. They can be deleted.
+    /// The entry ids of dead letters that cannot be read, because the disk has lost them. They can be deleted.
     /// Each one counts as an entry of the page.
     pub unreadable: Vec<String>,
 }
@@ -184,7 +184,7 @@ pub struct TopicCount {
 /// The line of an export for an entry that cannot be read.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct UnreadableEntry {
-    /// The id of the dead letter.
+    /// The entry id of the dead letter.
     #[serde(default)]
     pub id: String,
     /// Always `true`.
@@ -195,7 +195,7 @@ pub struct UnreadableEntry {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RedriveRequest {
-    /// The ids of the dead letters, at most 10,000.
+    /// The entry ids of the dead letters, at most 10,000.
     #[schema(max_items = 10000)]
     pub ids: Option<Vec<String>>,
     /// Selects the dead letters that match, the oldest first.
@@ -231,13 +231,13 @@ pub struct RedriveResponse {
 /// The result of the redrive of one dead letter.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct RedriveResult {
-    /// The id of the dead letter.
+    /// The entry id of the dead letter.
     pub id: String,
     /// `moved` or `would_move`. Otherwise the dead letter has not moved: `not_found`,
     /// `binding_not_found`, `already_redriven`, `expired`, `queue_full`, `store_failed` or
     /// `stopping`. With `unanswered`, it is not known whether it has moved.
     pub outcome: String,
-    /// The new id of the message after the redrive.
+    /// The new message id after the redrive.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message_id: Option<String>,
     /// With `wait`: `delivered`, `refused`, `deferred`, `dropped`, or `queued` if it still waits.
@@ -249,7 +249,7 @@ pub struct RedriveResult {
     /// The text that the server has sent with its refusal, or the error of the step.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason_string: Option<String>,
-    /// The id of the new dead letter, if the message was refused again.
+    /// The entry id of the new dead letter, if the message was refused again.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dead_letter: Option<String>,
     /// With `wait`: where the message is, if it still waits.
@@ -277,7 +277,7 @@ pub struct ImportResult {
     /// `dead_letters_full`, `store_failed`, `stopping`, `unanswered`, or `unreadable` if the export
     /// could not read the entry.
     pub outcome: String,
-    /// The id of the dead letter at this bridge.
+    /// The entry id of the dead letter at this bridge.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
 }

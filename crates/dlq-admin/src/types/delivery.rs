@@ -101,7 +101,7 @@ pub struct PropertiesInput {
 /// The result of a test message.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct InjectResponse {
-    /// The id of the message.
+    /// The message id.
     pub message_id: String,
     /// Whether the message is stored for every binding. If not, it will be stored as soon as
     /// possible.
@@ -126,7 +126,7 @@ pub struct InjectResult {
     /// The text that the server has sent with its refusal, or the error of the step.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason_string: Option<String>,
-    /// The id of the dead letter, if the message was refused.
+    /// The entry id of the dead letter, if the message was refused.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dead_letter: Option<String>,
 }

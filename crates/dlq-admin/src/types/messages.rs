@@ -26,7 +26,7 @@ pub struct MessageQuery {
     #[serde(rename = "where")]
     #[param(example = ".order == 4711")]
     pub condition: Option<String>,
-    /// The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+    /// A message id, or several with commas between them. This also finds the messages that steps, a redrive
     /// or a resend have made from it.
     pub id: Option<String>,
     /// The value that the `trail_key` of the route names. Its first 128 bytes are compared.
@@ -48,7 +48,7 @@ pub struct MessageQuery {
     /// Only dead letters with this reason.
     #[param(example = "not_authorized")]
     pub reason: Option<String>,
-    /// Only these dead letters or waiting messages, with commas between their ids.
+    /// Only these dead letters or waiting messages, with commas between their entry ids.
     #[param(example = "telemetry~cloud~4711~9c1f03ab")]
     pub entry: Option<String>,
     /// Like `id`. Among dead letters, it leaves out those that were made from the message.
@@ -58,7 +58,7 @@ pub struct MessageQuery {
 /// One message at one binding.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct MessageView {
-    /// The id of the message: the same at all of its bindings.
+    /// The message id: the same at all of its bindings.
     #[schema(example = "019ad4a2-5614-7707-8707-070707070707")]
     pub id: String,
     /// The name of the route; absent if the message was dropped before a route took it.
@@ -83,10 +83,10 @@ pub struct MessageView {
     /// The replica at which it waits, if replicas share their queue.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replica: Option<String>,
-    /// The id that it had as a dead letter, if it was redriven.
+    /// The message id that it had as a dead letter, if it was redriven.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub redriven_from: Option<String>,
-    /// The id of the received message that it was made from, if that is another id.
+    /// The message id of the received message that it was made from, if that differs from `id`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub original_id: Option<String>,
     /// Whether a resend has made it from that message.
@@ -99,7 +99,7 @@ pub struct MessageView {
     /// Where it is, since when, why, and what happens next.
     #[schema(example = "delivered 2026-11-30T14:03:07.120Z after 0.4 ms")]
     pub whereabouts: String,
-    /// The id of this entry, for `mqtt-bridge queue` and `mqtt-bridge dead-letters`.
+    /// The entry id, for `mqtt-bridge queue` and `mqtt-bridge dead-letters`.
     #[schema(example = "telemetry~cloud~4711~9c1f03ab")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub entry: Option<String>,
@@ -175,7 +175,7 @@ pub struct TopicView {
     /// When the latest one was received.
     #[schema(format = DateTime)]
     pub last_received: String,
-    /// The id of the latest one.
+    /// The message id of the latest one.
     pub last_id: String,
 }
 
@@ -192,9 +192,9 @@ pub struct SearchProgressView {
 /// A message of the archive, as the bridge received it.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct OriginalView {
-    /// Its id. The messages that were made from it have this `id` or `original_id`.
+    /// Its message id. The messages that were made from it have this `id` or `original_id`.
     pub id: String,
-    /// The id of the session that received it.
+    /// The `id` of the session that received it.
     pub session: String,
     /// When it was received.
     #[schema(format = DateTime)]
@@ -279,7 +279,7 @@ pub struct MessageDetail {
 /// The result of a try.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct TryResponse {
-    /// The id of the entry.
+    /// The entry id.
     pub entry: String,
     /// `delivered`, `refused`, `deferred`, `dropped`, or `queued` if it still waits.
     pub verdict: String,
@@ -297,7 +297,7 @@ pub struct TryResponse {
 /// A message that was given up.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct GiveUpResponse {
-    /// The id of the dead letter.
+    /// The entry id of the dead letter.
     pub dead_letter: String,
 }
 
@@ -331,7 +331,7 @@ pub struct TapEvent {
     /// When this happened.
     #[schema(format = DateTime)]
     pub at: String,
-    /// The id of the message.
+    /// The message id.
     pub id: String,
     /// The name of the route.
     pub route: String,

@@ -248,7 +248,7 @@ pub struct BindingView {
     pub route: String,
     /// The name of the binding.
     pub binding: String,
-    /// The ids to which its queue belongs, as `route/binding@session@bridge`.
+    /// The `id` settings to which its queue belongs, as `route/binding@session@bridge`.
     pub queue_id: String,
     /// The session that it publishes to.
     pub session: String,

@@ -45,7 +45,7 @@ use crate::{guard, json};
 const USUAL_LATENESS: Duration = Duration::from_secs(15 * 60);
 /// `lateness` spans at most this many windows. Each reading rewrites all windows of its key.
 const MAX_LATE_WINDOWS: u32 = 100;
-const RESEND: &str = "to compute its window again from the archive, correct the step, reload, and run `mqtt-bridge resend ID` with the id of this dead letter";
+const RESEND: &str = "to compute its window again from the archive, correct the step, reload, and run `mqtt-bridge resend ID` with the entry id of this dead letter";
 /// A number has at most this many digits before its point, and as many count behind it.
 const MAX_PLACES: i64 = 100;
 

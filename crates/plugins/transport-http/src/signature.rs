@@ -47,7 +47,7 @@ enum SignatureFormat {
     Base64,
     /// Signs the time and the body: `Stripe-Signature: t=<time>,v1=<hex>`.
     Stripe,
-    /// Signs the id, the time and the body: `webhook-signature: v1,<base64>`.
+    /// Signs `webhook-id`, the time and the body: `webhook-signature: v1,<base64>`.
     StandardWebhooks,
 }
 

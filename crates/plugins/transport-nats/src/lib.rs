@@ -84,7 +84,7 @@ pub struct NatsBinding {
     #[schemars(extend("default" = "{topic|dotted}"))]
     subject: String,
     /// A template for the header `Nats-Msg-Id`: within its `duplicate_window`, a stream stores only one
-    /// message with each value; an empty result means no header. The default is the id of the message
+    /// message with each value; an empty result means no header. The default is the message id
     /// together with the name of the binding.
     message_id: Option<TemplateText>,
     /// `true` if the stream can refuse messages while it is full: a message is then sent only when the one before it

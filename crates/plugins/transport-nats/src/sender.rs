@@ -282,7 +282,7 @@ fn answer(outgoing: &Outgoing, status: Option<StatusCode>, reply: &[u8]) -> Opti
             Response::Err { error } => error,
             // A cluster knows the id of a message before it has stored it, and may never store it.
             Response::Ok(_) => {
-                let detail = "the stream knows the id of the message, but has not stored it";
+                let detail = "the stream knows the message id, but has not stored it";
                 return Some(Answer::Unavailable(detail.to_owned()));
             }
         },

@@ -83,7 +83,7 @@ struct S3Session {
     /// The region of the bucket; the default is `AWS_REGION`, or else `us-east-1`.
     #[schemars(length(min = 1))]
     region: Option<String>,
-    /// The id of an access key; without it, the bridge uses the environment, `~/.aws/credentials`, or
+    /// The name of an access key; without it, the bridge uses the environment, `~/.aws/credentials`, or
     /// the role of its pod or machine.
     #[schemars(length(min = 1))]
     access_key_id: Option<String>,

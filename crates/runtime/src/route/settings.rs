@@ -166,7 +166,7 @@ pub struct BindingSection {
     /// The headers (in MQTT 5: user properties) of a message that reach the destination; a `*` at the end
     /// of a name stands for any text; the default is none if the source or the destination is HTTP, and else all.
     pub forward_headers: Option<Vec<String>>,
-    /// The header for the id of the message, so that receivers can drop duplicates; "" means none;
+    /// The header for the message id, so that receivers can drop duplicates; "" means none;
     /// the default is `bridge-message-id`, and none for MQTT.
     pub id_header: Option<String>,
 }

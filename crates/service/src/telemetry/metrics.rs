@@ -33,7 +33,7 @@ impl Samples {
         let version = env!("CARGO_PKG_VERSION");
         self.gauge(
             "bridge_build_info",
-            "Always 1. The labels have the id of the bridge and its version.",
+            "Always 1. The labels have `bridge.id` and the version.",
             &[("bridge", bridge.as_str()), ("version", version)],
             1,
         );
@@ -242,7 +242,7 @@ const SESSION_COUNTERS: [Metric<SessionStats>; 10] = [
     ),
     (
         "collision_suspected_total",
-        "Connections closed without a reason again and again: probably a second client with this id.",
+        "Connections closed without a reason again and again: probably a second client with this client id.",
         |stats| stats.suspected_collisions,
     ),
     (

@@ -117,7 +117,7 @@ pub fn first_configuration(settings: &FirstSettings<'_>, topics: &[String]) -> S
                     .as_deref()
                     .map_or_default(str::to_ascii_lowercase);
                 if scheme.starts_with("mqtt") || scheme.starts_with("ws") {
-                    yaml.comment("No other client of this broker may have the same id.");
+                    yaml.comment("No other client of this broker may have the same client id.");
                     yaml.text("client_id", Some(&format!("{}-{suffix}", settings.id)));
                     propose_login(yaml);
                     yaml.comment("If the broker does not know MQTT 5:");

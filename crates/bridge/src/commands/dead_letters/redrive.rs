@@ -116,7 +116,7 @@ impl ChangeArgs {
             return Ok(request);
         }
         if filter == MessageQuery::default() && !self.all {
-            let wrong = "which dead letters? Use ids, a filter such as --binding, or --all";
+            let wrong = "which dead letters? Use entry ids, a filter such as --binding, or --all";
             return Err(UsageError(wrong.to_owned()).into());
         }
         // `--state dead_letter` selects all of them too.

@@ -19,7 +19,7 @@ use crate::output::{self, FolderStatus, Text, format};
 /// The arguments of `mqtt-bridge dead-letters show`.
 #[derive(Debug, Args)]
 pub(crate) struct ShowArgs {
-    /// The id of the dead letter, as `list` shows it, or the id of its message
+    /// The entry id of the dead letter, as `list` shows it, or its message id
     id: DeadLetterId,
     #[command(flatten)]
     source: SourceArgs,
@@ -53,7 +53,7 @@ impl std::str::FromStr for DeadLetterId {
         }
         let id = text.parse().map(Self::Message);
         id.map_err(|error: bridge_core::InvalidMessageId| {
-            format!("{error}; the id of a dead letter is like telemetry~cloud~4711~9c1f03ab")
+            format!("{error}; an entry id is like telemetry~cloud~4711~9c1f03ab")
         })
     }
 }
@@ -77,7 +77,7 @@ pub(super) fn run(args: &ShowArgs) -> anyhow::Result<ExitCode> {
                 Some(folder) => format!("there is no dead letter {id} in {}", folder.display()),
                 None => {
                     format!(
-                        "there is no dead letter {id}; it may have been redriven or deleted, or its id is of another store"
+                        "there is no dead letter {id}; it may have been redriven or deleted, or its entry id is of another store"
                     )
                 }
             }));

@@ -143,7 +143,7 @@ pub(crate) async fn import(
     Ok((batch_status(succeeded), Json(answer)).into_response())
 }
 
-/// The id of the dead letter at this bridge, if there is one.
+/// The entry id of the dead letter at this bridge, if there is one.
 fn imported_id(outcome: &EntryOutcome) -> Option<String> {
     match outcome {
         EntryOutcome::Imported(id) | EntryOutcome::AlreadyImported(id) => Some(id.to_string()),

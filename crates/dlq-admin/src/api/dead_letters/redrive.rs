@@ -242,7 +242,7 @@ impl From<EntryResult> for RedriveResult {
     }
 }
 
-/// The new id of the message after the redrive.
+/// The new message id after the redrive.
 fn message_id(outcome: &EntryOutcome) -> Option<String> {
     match outcome {
         EntryOutcome::Moved { message_id, .. } | EntryOutcome::AlreadyRedriven { message_id } => {

@@ -58,7 +58,7 @@ pub struct OAuth2Settings {
     /// The URL that issues tokens.
     #[schemars(length(min = 1))]
     token_url: String,
-    /// The id of the client.
+    /// The name under which the token server knows the bridge.
     #[schemars(length(min = 1))]
     client_id: String,
     /// The secret of the client, preferably from the environment: `${NAME}`.
@@ -66,7 +66,7 @@ pub struct OAuth2Settings {
     client_secret: Option<Secret>,
     /// A file that contains the secret of the client; the bridge notices a change within seconds.
     client_secret_file: Option<SecretFile>,
-    /// How the id and the secret are sent.
+    /// How `client_id` and the secret are sent.
     #[schemars(extend("default" = "basic"))]
     client_authentication: ClientAuthentication,
     /// The scopes, separated by spaces.

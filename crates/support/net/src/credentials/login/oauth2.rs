@@ -48,11 +48,11 @@ const MAX_ANSWER_BYTES: usize = 65_535;
 pub struct OAuth2Client {
     /// The URL that issues tokens, with its TLS settings.
     pub url: HttpUrl,
-    /// The id of the client.
+    /// The name under which the token server knows the bridge.
     pub id: String,
     /// The secret of the client.
     pub secret: Password,
-    /// How the id and the secret are sent.
+    /// How `client_id` and the secret are sent.
     pub authentication: ClientAuthentication,
     /// The scopes, separated by spaces.
     pub scope: Option<String>,
