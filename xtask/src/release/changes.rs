@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 /// The texts for people in a description. They may change at any time.
 const TEXTS: [&str; 6] = [
@@ -34,6 +34,14 @@ struct Comparison {
 
 impl Comparison {
     fn compare(&mut self, old: &Value, new: &Value, place: &str) {
+        // A client that reads a value or `null` also reads an answer that always has the value.
+        if self.is_answer(place)
+            && let Some(value) = without_null(old)
+            && without_null(new).is_none()
+        {
+            self.compare(&value, new, place);
+            return;
+        }
         let word = place.rsplit('/').next().unwrap_or_default();
         match (old, new) {
             (Value::Object(old), Value::Object(new)) => self.compare_objects(old, new, place),
@@ -112,6 +120,25 @@ fn name_of(item: &Value) -> Option<&Value> {
     }
 }
 
+/// The schema of the value, if `schema` allows either one kind of value or `null`.
+fn without_null(schema: &Value) -> Option<Value> {
+    if let Some(choices) = schema.get("oneOf") {
+        return other_of_two(choices, &json!({ "type": "null" })).cloned();
+    }
+    let kind = other_of_two(schema.get("type")?, &json!("null"))?;
+    let mut schema = schema.as_object()?.clone();
+    schema.insert("type".to_owned(), kind.clone());
+    Some(Value::Object(schema))
+}
+
+/// The other item of a list that has `item` and one more.
+fn other_of_two<'a>(list: &'a Value, item: &Value) -> Option<&'a Value> {
+    match list.as_array()?.as_slice() {
+        [other, same] | [same, other] if same == item => Some(other),
+        _ => None,
+    }
+}
+
 /// Whether this word of a description restricts values.
 fn is_limit(word: &str) -> bool {
     word == "pattern" || word.starts_with("max") || word.starts_with("min")
@@ -161,8 +188,6 @@ fn references(value: &Value, all: bool, found: &mut Vec<String>) {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]
@@ -233,5 +258,35 @@ mod tests {
             breaking(&few, &api(&["a", "b"], &["a"])),
             ["/components/schemas/Ask: `b` is required now"]
         );
+    }
+
+    #[test]
+    fn only_a_field_of_an_answer_may_stop_being_null() {
+        let api = |asked: &Value, told: &Value| {
+            json!({
+                "paths": { "/x": { "post": { "requestBody": { "$ref": "#/components/schemas/Ask" } } } },
+                "components": { "schemas": {
+                    "Ask": { "properties": { "a": asked } },
+                    "Told": { "properties": { "a": told } },
+                } },
+            })
+        };
+        let role = json!({ "$ref": "#/components/schemas/Role" });
+        let text = json!({ "type": "string" });
+        let number = json!({ "type": "integer" });
+        for (optional, always) in [
+            (json!({ "oneOf": [role, { "type": "null" }] }), &role),
+            (json!({ "oneOf": [{ "type": "null" }, role] }), &role),
+            (json!({ "type": ["string", "null"] }), &text),
+        ] {
+            let old = api(&optional, &optional);
+            let breaks = |new: &Value| !breaking(&old, new).is_empty();
+            assert!(!breaks(&old), "nothing has changed: {optional}");
+            assert!(!breaks(&api(&optional, always)), "an answer: {optional}");
+            assert!(breaks(&api(always, &optional)), "a request: {optional}");
+            assert!(breaks(&api(&optional, &number)), "another type: {optional}");
+            let now_optional = breaking(&api(&optional, always), &old);
+            assert!(!now_optional.is_empty(), "a new `null`: {optional}");
+        }
     }
 }
