@@ -184,3 +184,32 @@ fn on_a_terminal_a_panel_is_redrawn_and_the_cursor_comes_back() {
         "the cursor is hidden: {shown}"
     );
 }
+
+#[test]
+fn the_terminal_and_the_environment_decide_on_the_panel_and_the_colours() {
+    for (rows, (name, value), has_panel, has_colours) in [
+        (40, ("TERM", "xterm"), true, true),
+        (23, ("TERM", "xterm"), false, true),
+        (40, ("NO_COLOR", "1"), true, false),
+        (40, ("TERM", "dumb"), false, false),
+        (40, ("CI", "true"), false, false),
+    ] {
+        let tmp = tempfile::tempdir().unwrap();
+        let (terminal, end) = open_terminal(rows, 80).unwrap();
+        let mut command = demo(tmp.path(), &["--fast"]);
+        let running = Running(command.env(name, value).stdout(end).spawn().unwrap());
+        // If the demo fails, reading ends, because only the demo has this end open.
+        drop(command);
+        let mut terminal = BufReader::new(terminal);
+        let mut shown = String::new();
+        while !shown.contains("1 Live") {
+            let length = terminal.read_line(&mut shown).unwrap();
+            assert!(length > 0, "the first chapter is missing: {shown}");
+        }
+        drop(running);
+
+        let case = format!("{rows} rows and {name}={value}: {shown}");
+        assert_eq!(shown.contains("\u{1b}[?25l"), has_panel, "{case}");
+        assert_eq!(shown.contains("\u{1b}[0m"), has_colours, "{case}");
+    }
+}
