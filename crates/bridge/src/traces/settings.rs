@@ -6,6 +6,7 @@ use std::fmt;
 use bridge_net::url::HttpUrl;
 use hyper::header::{HeaderMap, HeaderName, HeaderValue};
 use opentelemetry_otlp::Protocol;
+use percent_encoding::percent_decode_str;
 
 /// Where the spans go, and what is sent with them.
 #[derive(Debug)]
@@ -136,17 +137,22 @@ fn headers(list: &str) -> Result<HeaderMap, InvalidVariable> {
 
 /// The pairs of `name=value,name=value`, whose values are percent-encoded.
 fn pairs(list: &str) -> Result<Vec<(String, String)>, InvalidVariable> {
-    let pairs = list.split(',').filter(|pair| !pair.trim().is_empty());
-    let decode = |pair: &str| {
-        // As in a form, but `+` and `&` have no special meaning.
-        let pair = pair.trim().replace('+', "%2B").replace('&', "%26");
-        let (name, value) = form_urlencoded::parse(pair.as_bytes()).next()?;
-        let name = name.trim();
-        let is_pair = pair.contains('=') && !name.is_empty();
-        is_pair.then(|| (name.to_owned(), value.trim().to_owned()))
+    let decode = |text: &str| {
+        percent_decode_str(text)
+            .decode_utf8_lossy()
+            .trim()
+            .to_owned()
     };
-    let pairs = pairs.map(|pair| decode(pair).ok_or(InvalidVariable::List));
-    pairs.collect()
+    let mut decoded = Vec::new();
+    for pair in list.split(',').filter(|pair| !pair.trim().is_empty()) {
+        let (name, value) = pair.split_once('=').ok_or(InvalidVariable::List)?;
+        let name = decode(name);
+        if name.is_empty() {
+            return Err(InvalidVariable::List);
+        }
+        decoded.push((name, decode(value)));
+    }
+    Ok(decoded)
 }
 
 #[cfg(test)]
