@@ -42,6 +42,10 @@ impl Comparison {
             self.compare(&value, new, place);
             return;
         }
+        // A file or a request that has the old form stays valid.
+        if !self.is_answer(place) && only_adds_forms(old, new) {
+            return;
+        }
         let word = place.rsplit('/').next().unwrap_or_default();
         match (old, new) {
             (Value::Object(old), Value::Object(new)) => self.compare_objects(old, new, place),
@@ -137,6 +141,21 @@ fn other_of_two<'a>(list: &'a Value, item: &Value) -> Option<&'a Value> {
         [other, same] | [same, other] if same == item => Some(other),
         _ => None,
     }
+}
+
+/// Whether `new` is a choice between exactly `old` and further forms.
+fn only_adds_forms(old: &Value, new: &Value) -> bool {
+    let Some(Value::Array(forms)) = new.get("anyOf") else {
+        return false;
+    };
+    let old = without_texts(old);
+    without_texts(new).len() == 1 && forms.iter().any(|form| without_texts(form) == old)
+}
+
+fn without_texts(schema: &Value) -> Map<String, Value> {
+    let mut words = schema.as_object().cloned().unwrap_or_default();
+    words.retain(|word, _| !TEXTS.contains(&word.as_str()));
+    words
 }
 
 /// Whether this word of a description restricts values.
@@ -288,5 +307,25 @@ mod tests {
             let now_optional = breaking(&api(&optional, always), &old);
             assert!(!now_optional.is_empty(), "a new `null`: {optional}");
         }
+    }
+
+    #[test]
+    fn a_setting_may_get_a_further_form_and_an_answer_may_not() {
+        let old = json!({ "type": "string", "description": "a topic" });
+        let off = json!({ "enum": ["off"] });
+        let new = json!({ "anyOf": [{ "type": "string" }, off], "description": "or off" });
+        assert_eq!(breaking(&old, &new), Vec::<String>::new());
+        for narrower in [
+            json!({ "anyOf": [{ "type": "integer" }, off] }),
+            json!({ "anyOf": [{ "type": "string", "maxLength": 3 }, off] }),
+            json!({ "anyOf": [{ "type": "string" }, off], "maxLength": 3 }),
+        ] {
+            assert!(!breaking(&old, &narrower).is_empty(), "{narrower}");
+        }
+        let answer = |schema: &Value| json!({ "components": { "schemas": { "Told": schema } } });
+        assert_eq!(
+            breaking(&answer(&old), &answer(&new)),
+            ["/components/schemas/Told/type is gone"]
+        );
     }
 }
