@@ -230,7 +230,6 @@ async fn an_action_is_on_disk_before_it_begins_and_has_no_outcome_if_the_process
     assert!(found.len() == 1 && found[0].ended.is_none(), "{found:?}");
 }
 
-/// Case 246.
 #[tokio::test]
 async fn forbidden_calls_are_recorded_without_their_query_and_cannot_flood_the_trail() {
     let folder = tempfile::tempdir().unwrap();

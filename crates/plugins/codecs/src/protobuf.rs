@@ -202,7 +202,6 @@ mod tests {
         ));
     }
 
-    /// Case 247.
     #[test]
     fn imports_may_begin_at_the_root_of_the_package_as_for_protoc() {
         let root = tempfile::tempdir().unwrap();

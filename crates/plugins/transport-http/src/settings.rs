@@ -200,7 +200,7 @@ pub(crate) fn check(section: &Cursor<'_>, settings: &HttpSettings, roles: Roles)
             && oauth2.at("token_url").peek().starts_with("https")
             && !oauth2.has("tls"),
         "oauth2",
-        "since version 0.3.0, `tls` of the session does not apply to the token server",
+        "`tls` of the session does not apply to the token server",
         "add a section `tls` to `oauth2`; `tls: {}` trusts the authorities of the operating system",
     );
     for (name, value) in &*options.headers {

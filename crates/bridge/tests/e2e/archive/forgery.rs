@@ -1,4 +1,4 @@
-//! The signed trail covers the archive (case 246).
+//! The signed trail covers the archive.
 
 use std::fs;
 

@@ -335,7 +335,6 @@ async fn a_file_is_read_as_openssl_reads_it_or_the_error_has_a_command_that_conv
     connects(["cut.pem", "client.pem", "client.key"], "cut off");
 }
 
-/// Cases 243 and 244.
 #[cfg(feature = "http")]
 #[tokio::test]
 async fn every_certificate_has_its_metric_and_condition_and_a_revoked_curl_is_refused() {

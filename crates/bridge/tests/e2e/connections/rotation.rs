@@ -30,7 +30,6 @@ pub(super) async fn cross(source: &Mosquitto, subscriber: &mut RawClient) {
     }
 }
 
-/// Case 241.
 #[tokio::test]
 async fn a_password_that_arrives_before_the_broker_knows_it_cuts_nothing_off() {
     let users = |password| [("bridge", password), ("test", "test")];

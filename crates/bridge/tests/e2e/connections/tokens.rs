@@ -121,7 +121,7 @@ mqtt.listeners.tcp.default = 127.0.0.1:{mqtt}",
         rabbitmq
     }
 
-    /// Case 242. Every server refuses a token that has expired, and the source is a broker with tokens too.
+    /// Every server refuses a token that has expired, and the source is a broker with tokens too.
     #[tokio::test]
     #[ignore = "long suite: it takes ten minutes"]
     async fn tokens_of_20_s_from_oidc_provider_carry_mqtt_amqp_and_http_through_an_outage_of_a_minute()

@@ -31,7 +31,6 @@ async fn until_queued<const N: usize>(members: [&Bridge; N], counts: [u64; N]) {
     .await;
 }
 
-/// Field case 204.
 #[tokio::test]
 async fn i41_after_a_rollout_in_an_outage_the_limits_drop_what_they_would_have_dropped_without_it()
 {
@@ -83,7 +82,6 @@ async fn i41_after_a_rollout_in_an_outage_the_limits_drop_what_they_would_have_d
     assert_eq!(brokers.collector.tally().duplicates(), 0);
 }
 
-/// Field case 206.
 #[tokio::test]
 async fn i41_the_backlog_of_a_member_without_a_connection_goes_to_another_one_only_if_that_can_deliver()
  {
@@ -158,7 +156,6 @@ routes:
     .await;
 }
 
-/// Field case 205.
 #[tokio::test]
 async fn i41_a_member_that_stays_away_is_drained_by_another_one_within_the_limits_of_that_one() {
     let (mut brokers, database) = tokio::join!(Brokers::start(), Postgres::start());

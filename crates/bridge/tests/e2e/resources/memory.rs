@@ -733,7 +733,6 @@ async fn i34_check_says_how_many_messages_the_memory_lets_wait() {
     }
 }
 
-/// Case 245.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i34_many_calls_of_the_api_at_once_stay_within_the_budget() {
     let options = Options {

@@ -359,7 +359,6 @@ async fn values_are_restored_from_a_source_that_was_empty_at_first() {
     until_same_values(cloud.port(), plant.port()).await;
 }
 
-/// Field case 217.
 #[tokio::test]
 async fn i08_a_destination_that_returns_to_its_last_save_gets_the_newest_values_again() {
     for (protocol, kills_bridge) in [

@@ -413,7 +413,7 @@ async fn a_large_message_crosses_a_slow_network_to_redis_and_back() {
     slow_network::receives(&url, slow_network::TIMEOUTS).await;
 }
 
-/// Case 245. The small entries make the bridge ask for many at a time.
+/// The small entries make the bridge ask for many at a time.
 #[tokio::test]
 async fn i34_large_entries_behind_small_ones_stay_within_the_memory_budget() {
     let redis = RedisServer::start().await;

@@ -41,7 +41,6 @@ impl Traffic {
     }
 }
 
-/// Case 241.
 pub async fn a_password_is_rotated_in_the_wrong_order_and_in_the_right_one<S: SystemWithLogin>(
     program: &str,
 ) {

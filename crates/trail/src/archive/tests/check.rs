@@ -205,7 +205,6 @@ fn a_changed_message_is_noticed_and_never_read_whether_or_not_the_chain_is_compu
     }
 }
 
-/// Case 246.
 #[test]
 fn an_archive_that_is_swapped_for_another_one_is_noticed() {
     // The files of both have the same names.
