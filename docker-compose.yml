@@ -76,7 +76,8 @@ services:
 
   # Stores the lease, which decides which replica connects the exclusive session.
   lease:
-    # A new major version cannot read the data in the volume.
+    # The volume has the lease and the paused bindings. A new major version cannot open it, and with a new volume
+    # those bindings would send again. So the major version stays while it gets corrections, until November 2029.
     image: postgres:17-alpine
     environment:
       POSTGRES_USER: bridge

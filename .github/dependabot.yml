@@ -53,7 +53,7 @@ updates:
     ignore:
       # It is built from this repository.
       - dependency-name: mqtt-bridge
-      # A new major version cannot read the data in the volume.
+      # docker-compose.yml says why its major version stays.
       - dependency-name: postgres
         update-types: [version-update:semver-major]
     groups:

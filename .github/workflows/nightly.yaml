@@ -13,6 +13,7 @@ jobs:
     runs-on: ubuntu-26.04
     # The tests expect the brokers and the browser of Debian, and need namespaces.
     container:
+      # ci.yaml says why this is Debian 12.
       image: rust:1.100-bookworm
       # An overlay cannot keep its changes on the overlay of the container.
       options: --privileged --init --volume /tmp
