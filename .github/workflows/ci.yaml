@@ -14,7 +14,7 @@ jobs:
     # The tests expect the brokers and the browser of Debian, and need namespaces.
     container:
       # Debian 12, because xtask/src/setup/requirements.rs names its packages, and the tests expect the versions of
-      # its servers. Debian 13 has no `libgpgme11`, and its `docker.io` lacks the command `docker`.
+      # its servers. In Debian 13, `libgpgme11` has another name, and `docker.io` lacks the command `docker`.
       image: rust:1.100-bookworm
       # An overlay cannot keep its changes on the overlay of the container.
       options: --privileged --init --volume /tmp
