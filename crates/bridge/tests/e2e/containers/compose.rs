@@ -38,7 +38,9 @@ async fn run_the_commands_at_the_top() -> String {
     let (mut all, mut last) = (String::new(), String::new());
     let top = FILE.lines().take_while(|line| line.starts_with('#'));
     for line in top.filter_map(|line| line.strip_prefix("#   ")) {
-        if let Some(command) = line.strip_prefix("$ ") {
+        if line.contains("> .env") {
+            the_secrets_are_made_in_another_folder(line).await;
+        } else if let Some(command) = line.strip_prefix("$ ") {
             last = shell(command).await;
             all += &last;
         } else {
@@ -46,6 +48,14 @@ async fn run_the_commands_at_the_top() -> String {
         }
     }
     all
+}
+
+async fn the_secrets_are_made_in_another_folder(command: &str) {
+    let script = format!(
+        "cd $(mktemp -d)\n{command}\nstat -c %a .env\nsed -E 's/=[0-9a-f]{{64}}$//' .env"
+    );
+    let output = containers::shell(&script).await;
+    assert_eq!(output.trim(), "600\nADMIN_TOKEN\nLEASE_PASSWORD");
 }
 
 async fn the_refused_message_is_a_dead_letter() {

@@ -57,6 +57,6 @@ DOCKER_BUILDKIT=1 docker build --quiet --tag "$IMAGE" --file Dockerfile image
 # While it waits, the shell also collects the processes that have lost their parent.
 "$@" &
 wait $! || {
-    docker compose --project-directory "$REPOSITORY" logs --tail 30
+    ADMIN_TOKEN=unused LEASE_PASSWORD=unused docker compose --project-directory "$REPOSITORY" logs --tail 30
     exit 1
 }
