@@ -121,7 +121,7 @@ condition_types! {
         "check the publishers, and whether the source still allows the bridge to read these topics";
     /// A queue grows, because its destination is slower than its source.
     QueueGrowing "queue_growing", Warning, "BridgeQueueOld",
-        "make the destination faster, raise `max_in_flight`, or raise the limits in `queue`";
+        "make the destination faster, or raise `max_in_flight`";
     /// Messages wait for their second chance (I10).
     MessagesDeferred "messages_deferred", Warning, "BridgeDeadLetters",
         "allow these topics at the destination, or create what is missing there, before the messages become dead letters; `mqtt-bridge find --state deferred` lists them";
