@@ -9,6 +9,6 @@ sessions:
 routes:
   plant-7:
     # A bundle of this plant may contain only the topics in `unpack`.
-    from: { session: cloud, topics: [bundles/plant-7], unpack: ["plants/7/#"] }
+    from: { session: cloud, topics: [bundles/plants/7], unpack: ["plants/7/#"] }
     bindings:
       cloud: { session: cloud }

@@ -19,4 +19,4 @@ routes:
         session: cloud
         add_prefix: "plants/7/"
         qos: 1
-        batch: { topic: bundles/plant-7, max_messages: 100, linger: 5s }
+        batch: { topic: bundles/plants/7, max_messages: 100, linger: 5s }

@@ -10,6 +10,7 @@ use anyhow::Context as _;
 use bridge_config::{ConfigErrors, Host as _, SystemHost};
 use bridge_import::{
     AdminLogin, FirstSettings, ServerAccess, TopicPrefix, first_configuration, from_recipe,
+    recipe_prefix,
 };
 use clap::Args;
 use clap::builder::PossibleValuesParser;
@@ -67,7 +68,8 @@ pub(super) struct InitArgs {
         conflicts_with = "topics"
     )]
     recipe: Option<String>,
-    /// What the topics at the destination begin with, such as plants/7/
+    /// What the topics at the destination begin with, such as plants/7/; a recipe that has a prefix
+    /// gets a unique one by default
     #[arg(long, value_name = "LEVELS")]
     prefix: Option<TopicPrefix>,
     /// The user name at the destination
@@ -112,11 +114,43 @@ impl InitArgs {
             },
             prefix: self.prefix.as_ref(),
         };
-        let is_chosen = |(name, _): &&(&str, &str)| Some(*name) == self.recipe.as_deref();
-        Ok(match RECIPES.iter().find(is_chosen) {
-            Some((_, recipe)) => from_recipe(recipe, &settings)?,
+        Ok(match self.recipe_text() {
+            Some(recipe) => from_recipe(recipe, &settings)?,
             None => first_configuration(&settings, &self.topics),
         })
+    }
+
+    fn recipe_text(&self) -> Option<&'static str> {
+        let chosen = self.recipe.as_deref()?;
+        let (_, text) = RECIPES.iter().find(|(name, _)| *name == chosen)?;
+        Some(*text)
+    }
+
+    /// Tells the user the prefix of a recipe, which subscribers and a second bridge have to know.
+    fn prefix_notes(&self, id: &str) -> anyhow::Result<String> {
+        let mut notes = String::new();
+        if let Some(recipe) = self.recipe_text()
+            && let Some(prefix) = recipe_prefix(recipe, id, self.prefix.as_ref())?
+        {
+            let prefix = prefix.as_str();
+            if self.prefix.is_none() {
+                writeln!(
+                    notes,
+                    "At the destination, the topics of this site begin with {prefix} (--prefix chooses another beginning)."
+                )?;
+            }
+            if self.recipe.as_deref() == Some("metered-plant") {
+                writeln!(
+                    notes,
+                    "In the cloud, this writes the file that unpacks the bundles:"
+                )?;
+                writeln!(
+                    notes,
+                    "  mqtt-bridge init --recipe metered-cloud --prefix '{prefix}'"
+                )?;
+            }
+        }
+        Ok(notes)
     }
 }
 
@@ -201,6 +235,7 @@ pub(super) fn run(args: &InitArgs) -> anyhow::Result<ExitCode> {
     } else {
         args.output.write(&text, &[], false)?;
     }
+    report += &args.prefix_notes(&id)?;
     args.output.report(&report)?;
     Ok(ExitCode::SUCCESS)
 }

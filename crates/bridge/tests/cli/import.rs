@@ -209,7 +209,11 @@ fn i43_no_two_results_of_init_share_an_id_a_token_or_a_status_topic() {
     for args in recipes.chain([["mqtt://a", "mqtt://b"]]) {
         for _ in 0..2 {
             let folder = tempfile::tempdir().unwrap();
-            let output = bridge(folder.path(), &["init", args[0], args[1]]);
+            let mut words = vec!["init", args[0], args[1]];
+            if args[1] == "metered-cloud" {
+                words.extend(["--prefix", "sites/north"]);
+            }
+            let output = bridge(folder.path(), &words);
             assert!(output.status.success(), "{}", said(&output));
             let text = read(folder.path(), "bridge.yaml");
             let token = read(folder.path(), "bridge.admin-token");
@@ -220,13 +224,87 @@ fn i43_no_two_results_of_init_share_an_id_a_token_or_a_status_topic() {
             assert!(!said(&output).contains(token.trim()));
             let file = fs::metadata(folder.path().join("bridge.admin-token")).unwrap();
             assert_eq!(file.permissions().mode() & 0o077, 0);
-            assert!(!text.contains("bridges/plant-7"), "{text}");
+            for sample in ["/plant-7", "plants/7", "line-3"] {
+                assert!(!text.contains(sample), "{text}");
+            }
             assert!(ids(&text).len() >= 2, "{text}");
             for own in ids(&text).into_iter().chain([token]) {
                 assert!(seen.insert(own.clone()), "{own} is used twice: {text}");
             }
         }
     }
+}
+
+/// The topic at the destination that `explain` shows first for `topic`, with the file in `folder`.
+fn explained_topic(folder: &Path, topic: &str) -> String {
+    let explained = said(&bridge(folder, &["explain", topic]));
+    let (_, rest) = explained.split_once(" → ").expect(&explained);
+    rest.split_whitespace().next().unwrap().to_owned()
+}
+
+/// Field case 257.
+#[test]
+fn i43_two_sites_with_the_same_recipe_publish_below_different_prefixes_which_init_prints() {
+    for (recipe, topic) in [
+        ("two-way", "devices/pump"),
+        ("fan-out", "sensors/boiler"),
+        ("minimal", "sensors/boiler"),
+        ("outbox", "orders/4711/done"),
+    ] {
+        let [north, south] = [(); 2].map(|()| {
+            let folder = tempfile::tempdir().unwrap();
+            let printed = said(&bridge(folder.path(), &["init", "--recipe", recipe]));
+            let (_, rest) = printed.split_once("begin with ").expect(&printed);
+            let prefix = rest.split(' ').next().unwrap();
+            let published = explained_topic(folder.path(), topic);
+            assert!(published.starts_with(prefix), "{published}: {printed}");
+            published
+        });
+        assert_ne!(north, south, "{recipe}");
+    }
+}
+
+#[test]
+fn the_command_that_init_prints_at_a_metered_plant_unpacks_the_bundles_of_that_plant() {
+    let [plant, cloud] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let refused = said(&bridge(
+        cloud.path(),
+        &["init", "--recipe", "metered-cloud"],
+    ));
+    assert!(refused.starts_with("exit status 1"), "{refused}");
+    assert!(refused.contains("add --prefix"), "{refused}");
+    assert_eq!(fs::read_dir(cloud.path()).unwrap().count(), 0);
+
+    let printed = said(&bridge(
+        plant.path(),
+        &["init", "--recipe", "metered-plant"],
+    ));
+    let command = printed.lines().find(|it| it.contains("metered-cloud"));
+    let words = command.expect(&printed).split_whitespace().skip(1);
+    let words: Vec<_> = words.map(|it| it.trim_matches('\'')).collect();
+    let written = bridge(cloud.path(), &words);
+    assert!(written.status.success(), "{}", said(&written));
+
+    let sender = read(plant.path(), "bridge.yaml");
+    let value_after = |key: &str| {
+        let (_, rest) = sender.split_once(key).unwrap();
+        rest.split([',', '"']).next().unwrap().to_owned()
+    };
+    let bundles = value_after("batch: { topic: ");
+    let prefix = value_after("add_prefix: \"");
+    let expected = format!(r#"topics: [{bundles}], unpack: ["{prefix}#"]"#);
+    let receiver = read(cloud.path(), "bridge.yaml");
+    assert!(receiver.contains(&expected), "{expected}: {receiver}");
+}
+
+#[test]
+fn no_session_of_init_is_named_like_its_role() {
+    let folder = tempfile::tempdir().unwrap();
+    bridge(folder.path(), &["init", "mqtt://a", "mqtt://b"]);
+    let text = read(folder.path(), "bridge.yaml");
+    let used = text.lines().filter_map(|it| it.split_once("session: "));
+    let names: Vec<_> = used.map(|(_, name)| name).collect();
+    assert_eq!(names, ["input", "output"]);
 }
 
 #[test]
@@ -285,7 +363,7 @@ fn init_takes_logins_authorities_and_a_prefix() {
     let folder = tempfile::tempdir().unwrap();
     let refused = bridge(
         folder.path(),
-        &["init", "--recipe", "outbox", "--prefix", "a"],
+        &["init", "--recipe", "commands", "--prefix", "a"],
     );
     assert!(said(&refused).contains("no topic prefix"));
     assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);

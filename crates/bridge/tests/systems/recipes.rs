@@ -385,7 +385,11 @@ async fn each_recipe_is_written_by_init_and_starts_as_an_ordinary_user_in_an_emp
             command.current_dir(&folder).kill_on_drop(true);
             command
         };
-        output_of(&mut bridge(&["init", "--recipe", &name])).await;
+        let mut init = bridge(&["init", "--recipe", &name]);
+        if name == "metered-cloud" {
+            init.args(["--prefix", "plants/7/"]);
+        }
+        output_of(&mut init).await;
         let mut running = bridge(&["run"]).stderr(Stdio::piped()).spawn().unwrap();
         let (mut lines, mut log) = (
             BufReader::new(running.stderr.take().unwrap()).lines(),

@@ -61,8 +61,19 @@ impl ServerAccess {
 }
 
 impl TopicPrefix {
-    pub(crate) fn as_str(&self) -> &str {
+    /// The prefix `LEVEL/ID/`. The id of a bridge needs no escapes either.
+    pub(crate) fn below(level: &str, id: &str) -> Self {
+        Self(format!("{level}/{id}/"))
+    }
+
+    /// The prefix with its last `/`.
+    pub fn as_str(&self) -> &str {
         &self.0
+    }
+
+    /// The prefix without its last `/`.
+    pub(crate) fn levels(&self) -> &str {
+        self.0.strip_suffix('/').unwrap_or(&self.0)
     }
 }
 
@@ -95,10 +106,11 @@ pub fn first_configuration(settings: &FirstSettings<'_>, topics: &[String]) -> S
     );
     yaml.field("archive", "{ keep: 24h }");
     yaml.empty_line();
+    // Texts put the role before the name of a session, as in "destination output is not connected".
     yaml.section("sessions", |yaml| {
         for (name, server, suffix) in [
-            ("source", &settings.source, "in"),
-            ("destination", &settings.destination, "out"),
+            ("input", &settings.source, "in"),
+            ("output", &settings.destination, "out"),
         ] {
             yaml.section(name, |yaml| {
                 yaml.text("url", server.url.as_deref());
@@ -142,12 +154,12 @@ pub fn first_configuration(settings: &FirstSettings<'_>, topics: &[String]) -> S
     yaml.section("routes", |yaml| {
         yaml.section("messages", |yaml| {
             yaml.section("from", |yaml| {
-                yaml.field("session", "source");
+                yaml.field("session", "input");
                 yaml.field("topics", yaml::list(topics));
             });
             yaml.section("bindings", |yaml| {
-                yaml.section("destination", |yaml| {
-                    yaml.field("session", "destination");
+                yaml.section("output", |yaml| {
+                    yaml.field("session", "output");
                     yaml.text("add_prefix", settings.prefix.map(TopicPrefix::as_str));
                     let url = settings.destination.url.as_deref();
                     let scheme = url.map_or_default(str::to_ascii_lowercase);
@@ -172,7 +184,7 @@ pub fn first_configuration(settings: &FirstSettings<'_>, topics: &[String]) -> S
                         && (scheme.starts_with("mqtt") || scheme.starts_with("ws"))
                     {
                         yaml.comment("To publish below another topic:");
-                        yaml.comment(r#"add_prefix: "plants/7/""#);
+                        yaml.comment(&format!(r#"add_prefix: "plants/{}/""#, settings.id));
                     }
                 });
             });

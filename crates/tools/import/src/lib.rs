@@ -35,7 +35,7 @@ mod yaml;
 pub use directive::ConfFiles;
 pub use first::{FirstSettings, InvalidPrefix, ServerAccess, TopicPrefix, first_configuration};
 pub use notes::{ImportNote, NoteKind};
-pub use recipe::{RecipeError, from_recipe};
+pub use recipe::{RecipeError, from_recipe, recipe_prefix};
 pub use sessions::{ImportedSecret, SecretPlace};
 pub use translation::{ImportSettings, Translation, translate};
 pub use yaml::AdminLogin;

@@ -8,32 +8,54 @@ use crate::yaml::{self, YamlWriter};
 
 /// The id of the bridge in most recipes. Their comments and the topics of their events have it too.
 const SAMPLE_ID: &str = "plant-7";
-/// The prefix of the topics in the cloud.
-const SAMPLE_PREFIX: &str = "plants/7/";
-/// The topic on which two recipes exchange the bundles of that prefix.
-const SAMPLE_BUNDLES: &str = "bundles/plant-7";
+/// The levels that name the sample site in the topics of a recipe. The last level is the name of the site.
+const SAMPLE_SITES: [&str; 2] = ["plants/7", "erp/line-3"];
 /// The name of a gateway in the recipe for a fleet. The ids of that recipe are made of it.
 const GATEWAY: &str = "${GATEWAY}";
 
 /// Why the settings do not fit a recipe.
 #[derive(Debug, thiserror::Error)]
 pub enum RecipeError {
-    /// The recipe has no `plants/7/` that the prefix could replace.
+    /// The topics of the recipe name no site that the prefix could replace.
     #[error("this recipe has no topic prefix; leave out --prefix, and edit its bindings")]
     NoPrefix,
+    /// The recipe unpacks the bundles of another installation, whose prefix is unknown.
+    #[error(
+        "this recipe unpacks the bundles of one plant; add --prefix with the prefix that `init` has printed there"
+    )]
+    PrefixOfSenderMissing,
     /// There are two URLs, and the recipe has one server.
     #[error("this recipe reads from its destination, so both URLs have to be the same")]
     OneServer,
 }
 
-/// The text of `recipe` with the identity, the servers and the prefix in `settings`.
+/// What the topics of `recipe` begin with: the `chosen` prefix, or else one with the `id` of the bridge, which no
+/// other installation has (I43). `None` if the topics of the recipe name no site.
 ///
 /// # Errors
-/// The recipe has no place for one of the settings.
-pub fn from_recipe(recipe: &str, settings: &FirstSettings<'_>) -> Result<String, RecipeError> {
-    if settings.prefix.is_some() && !recipe.contains(SAMPLE_PREFIX) {
-        return Err(RecipeError::NoPrefix);
+/// The recipe takes no prefix, or has no default for it.
+pub fn recipe_prefix(
+    recipe: &str,
+    id: &str,
+    chosen: Option<&TopicPrefix>,
+) -> Result<Option<TopicPrefix>, RecipeError> {
+    match (sample_site(recipe), chosen) {
+        (None, None) => Ok(None),
+        (None, Some(_)) => Err(RecipeError::NoPrefix),
+        (Some(_), Some(chosen)) => Ok(Some(chosen.clone())),
+        // A default that takes the bundles of all plants would let each plant publish the topics of the others.
+        (Some(_), None) if recipe.contains("unpack: ") => Err(RecipeError::PrefixOfSenderMissing),
+        (Some(site), None) => Ok(Some(TopicPrefix::below(first_word(site), id))),
     }
+}
+
+/// The text of `recipe` with the identity and the servers in `settings`, and with its [`recipe_prefix`].
+///
+/// # Errors
+/// The recipe has no place for one of the settings, or needs a prefix.
+pub fn from_recipe(recipe: &str, settings: &FirstSettings<'_>) -> Result<String, RecipeError> {
+    let prefix = recipe_prefix(recipe, settings.id, settings.prefix)?;
+    let site = sample_site(recipe).zip(prefix.as_ref());
     let mut used = recipe.split("session: ").skip(1).map(first_word);
     let source = used.next();
     let destination = used.next();
@@ -53,7 +75,10 @@ pub fn from_recipe(recipe: &str, settings: &FirstSettings<'_>) -> Result<String,
         {
             session = name;
         }
-        let mut line = with_own_names(line, settings);
+        let mut line = with_own_id(line, settings.id);
+        if let Some((sample, prefix)) = site {
+            line = line.replace(sample, prefix.levels());
+        }
         if section == "sessions" && !line.trim_start().starts_with('#') {
             if !line.contains("${GATEWAY") {
                 line = with_value(&line, "client_id", &format!("{}-{session}", settings.id));
@@ -78,22 +103,18 @@ pub fn from_recipe(recipe: &str, settings: &FirstSettings<'_>) -> Result<String,
     Ok(text + &end.finish())
 }
 
-/// Replaces the names of the sample plant. The bundles keep their topic unless there is a prefix: the recipe at
-/// the other end of the line has to know it.
-fn with_own_names(line: &str, settings: &FirstSettings<'_>) -> String {
-    let prefix = settings.prefix.map(TopicPrefix::as_str);
-    let bundles = prefix.map(|it| format!("bundles/{}", it.trim_end_matches('/')));
-    let parts = line.split(SAMPLE_BUNDLES).map(|part| {
-        // The key of a route keeps its name, because the pages of the book use it.
-        let part = match part.trim() {
-            "plant-7:" => part.to_owned(),
-            _ => part.replace(SAMPLE_ID, settings.id),
-        };
-        part.replace(SAMPLE_PREFIX, prefix.unwrap_or(SAMPLE_PREFIX))
-            .replace(GATEWAY, &format!("${{GATEWAY:-{}}}", settings.id))
-    });
-    let parts: Vec<_> = parts.collect();
-    parts.join(bundles.as_deref().unwrap_or(SAMPLE_BUNDLES))
+fn sample_site(recipe: &str) -> Option<&'static str> {
+    SAMPLE_SITES.into_iter().find(|site| recipe.contains(site))
+}
+
+/// Puts `id` in the place of the id of the sample bridge.
+fn with_own_id(line: &str, id: &str) -> String {
+    // The key of a route keeps its name, because the pages of the book use it.
+    if line.trim() == "plant-7:" {
+        return line.to_owned();
+    }
+    line.replace(SAMPLE_ID, id)
+        .replace(GATEWAY, &format!("${{GATEWAY:-{id}}}"))
 }
 
 /// Puts the URL and the login of `server` into the line with the `url` of a session.

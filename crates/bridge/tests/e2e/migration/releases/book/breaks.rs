@@ -126,4 +126,9 @@ pub(super) const BREAKS: &[Break] = &[
         gain: "a real finding of `check` stands out",
         step: "use `check --verbose`",
     },
+    Break {
+        error: Some("this recipe unpacks the bundles of one plant"),
+        gain: "two sites that begin with the same recipe do not share their topics",
+        step: "add `--prefix` to `init --recipe metered-cloud`",
+    },
 ];
