@@ -235,8 +235,10 @@ impl BrokerProbe<'_> {
             is_silent |= matches!(answer, Err(RequestError::Unanswered));
             if let Ok(given) = answer {
                 granted.push(asked);
-                let lower = (given < qos).then(|| findings::granted_qos(&wanted.filter, given));
-                self.report.findings.extend(lower);
+                if given < qos {
+                    let finding = findings::granted_qos(&wanted.filter, given);
+                    self.report.findings.push(finding);
+                }
             }
             let why = answer.err().map(|why| why.to_string());
             self.report.filters.push((wanted.filter.to_string(), why));
@@ -250,9 +252,12 @@ impl BrokerProbe<'_> {
         let can_fetch = self.config.protocol == Protocol::V5
             && self.said.subscription_ids_available
             && self.said.wildcards_available;
+        if !can_fetch {
+            return;
+        }
         let most = self.config.limits.max_filters.unwrap_or(usize::MAX);
         let mut client = ProbeClient::new(self.test_config());
-        for regular in granted.iter().filter(|_| can_fetch) {
+        for regular in granted {
             let skipped = self.usage.wanted.skipped.get(&regular.filter).copied();
             let spellings = respelled(&regular.filter).unwrap_or_default();
             if regular.filter.share_group().is_some()
@@ -262,11 +267,10 @@ impl BrokerProbe<'_> {
                 continue;
             }
             for filter in spellings {
-                let (qos, no_local) = (QoS::AtMostOnce, regular.no_local);
                 let asked = Subscription {
                     filter,
-                    qos,
-                    no_local,
+                    qos: QoS::AtMostOnce,
+                    no_local: regular.no_local,
                 };
                 if let Err(why) = client.subscribe(&asked).await {
                     let finding =
@@ -286,7 +290,10 @@ impl BrokerProbe<'_> {
     async fn test_sharing(&mut self, granted: &[Subscription]) {
         let shared = granted.iter().find(|it| it.filter.share_group().is_some());
         let is_known = self.has_mqtt5 || self.config.preset.is_some();
-        let Some((asked, topic)) = shared.filter(|_| !is_known).and_then(narrowed) else {
+        if is_known {
+            return;
+        }
+        let Some((asked, topic)) = shared.and_then(narrowed) else {
             return;
         };
         let config = SessionConfig {

@@ -140,7 +140,8 @@ impl RedriveWorker {
         };
         let mut all: Vec<_> = unread.into_iter().map(progress).collect();
         let ended = join_all(all.iter_mut().map(|it| self.run_binding(it))).await;
-        (self.shared).fail_expression(self.job_id, self.selection.take_expression_failures());
+        let failures = self.selection.take_expression_failures();
+        self.shared.fail_expression(self.job_id, failures);
         // A call waits for the verdicts itself.
         if !self.report.is_awaited() {
             let outcomes = join_all(all.iter_mut().map(|it| it.outcomes.finish(&it.binding)));
@@ -158,7 +159,8 @@ impl RedriveWorker {
     async fn select(&self) -> Result<Vec<(BindingKey, UnreadEntries<'_>)>, StoreError> {
         let Selection::All(filter) = &self.selection else {
             let ids = self.shared.select(&self.selection).await?;
-            (self.shared).change_job(self.job_id, |job| job.among = ids.len() as u64);
+            let among = ids.len() as u64;
+            self.shared.change_job(self.job_id, |job| job.among = among);
             let mut named = BTreeMap::<_, VecDeque<_>>::new();
             for id in ids {
                 named.entry(id.binding.clone()).or_default().push_back(id);
@@ -168,10 +170,8 @@ impl RedriveWorker {
                 .map(|(key, ids)| (key, UnreadEntries::Named(ids)))
                 .collect());
         };
-        let (store, bindings) = (
-            &*self.shared.runtime.store,
-            self.shared.bindings(filter).await?,
-        );
+        let store = &*self.shared.runtime.store;
+        let bindings = self.shared.bindings(filter).await?;
         let reader = |key: &BindingKey| DeadLetterReader::new(ReadOrder::OldestFirst, key.clone());
         let mut readers: Vec<_> = bindings.iter().map(reader).collect();
         let ends = join_all(readers.iter_mut().map(|it| it.find_last(store, filter)));
