@@ -109,9 +109,9 @@ pub enum ControlError {
     /// The call selects more entries than one call may.
     #[error("one call takes at most {MAX_PER_CALL} dead letters; use a job")]
     TooMany,
-    /// No route of the configuration uses such a session.
-    #[error("no route uses a session with this name")]
-    NoSuchSession,
+    /// No route of the configuration uses such a session. The names are those of the sessions in use.
+    #[error("no route uses a session with this name; the sessions are {}", .0.join(", "))]
+    NoSuchSession(Vec<String>),
     /// The configuration has no such route.
     #[error("there is no such route")]
     NoSuchRoute,

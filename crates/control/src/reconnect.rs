@@ -1,5 +1,7 @@
 //! Ends the wait of a session before its next attempt to connect.
 
+use std::collections::BTreeSet;
+
 use bridge_core::{LinkState, Name, ReconnectOutcome, SourceState};
 
 use crate::{Control, ControlError};
@@ -23,6 +25,17 @@ impl Control {
             LinkState::Down => sink.reconnect_now(),
             LinkState::Overloaded | LinkState::Up { .. } => ReconnectOutcome::Connected,
         });
-        source.max(sink).ok_or(ControlError::NoSuchSession)
+        source.max(sink).ok_or_else(|| self.unknown_session())
+    }
+
+    /// The error for a name that no session has. It lists the sessions, unless the bridge is stopping.
+    pub fn unknown_session(&self) -> ControlError {
+        let topology = match self.running() {
+            Ok(shared) => shared.runtime.topology.current(),
+            Err(stopping) => return stopping,
+        };
+        let sources = topology.routes.iter().map(|route| &route.source);
+        let names: BTreeSet<&Name> = sources.chain(topology.sinks.keys()).collect();
+        ControlError::NoSuchSession(names.into_iter().map(Name::to_string).collect())
     }
 }

@@ -22,7 +22,7 @@ impl Control {
         let route = topology.routes.iter().find(|known| known.name == *route);
         let route = route.ok_or(ControlError::NoSuchRoute)?.clone();
         let source = topology.source(&route.source).cloned();
-        let source = source.ok_or(ControlError::NoSuchSession)?;
+        let source = source.ok_or_else(|| self.unknown_session())?;
         if !self.serves(&route.name) {
             return Err(ControlError::OnStandby);
         }

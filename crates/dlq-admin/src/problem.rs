@@ -283,7 +283,7 @@ impl From<ControlError> for Problem {
                 Self::new(ProblemKind::ConfirmationNeeded, error.to_string()).field("unverified")
             }
             ControlError::Archive(_) => Self::new(ProblemKind::StoreUnavailable, error.to_string()),
-            ControlError::NoSuchSession
+            ControlError::NoSuchSession(_)
             | ControlError::NoSuchRoute
             | ControlError::NoSuchQueue
             | ControlError::NoSuchBinding => Self::not_found(error.to_string()),

@@ -142,7 +142,7 @@ pub(crate) async fn reconnect(
     _: NoBody,
 ) -> Result<Json<ReconnectResponse>, Problem> {
     query.end()?;
-    let session = name(&session).map_err(|_| ControlError::NoSuchSession)?;
+    let session = name(&session).map_err(|_| app.control.unknown_session())?;
     let mut act = app.audit(&who, "reconnect", &session).begin().await?;
     let outcome = app.control.reconnect(&session);
     let (outcome, state) = match outcome.inspect_err(|error| act.ended(error))? {

@@ -46,5 +46,5 @@ routes:
 
     let unknown = bridge.ask("reconnect other").await;
     assert_eq!(unknown.code, 1, "{}", unknown.all());
-    assert_says(&unknown.err, &["no route uses"]);
+    assert_says(&unknown.err, &["no route uses", "the sessions are redis"]);
 }

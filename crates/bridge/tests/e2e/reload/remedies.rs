@@ -56,7 +56,9 @@ async fn a_session_is_down(logins: Logins) {
         bridge.until_queued("r", 10).await;
         brokers.close_gate().await;
         for kind in ["source_down", "destination_down"] {
-            bridge.until_advice(kind, &["check --connect"]).await;
+            bridge
+                .until_advice(kind, &["mqtt-bridge reconnect SESSION"])
+                .await;
         }
         check_connect(bridge, "refused").await;
         brokers.gate.accept().await;

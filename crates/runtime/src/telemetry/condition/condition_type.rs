@@ -73,7 +73,7 @@ condition_types! {
         "check the active replica, and the file or database with the lease";
     /// A session that routes read from has no connection.
     SourceDown "source_down", Critical, "BridgeSessionDown",
-        "check the server, the network and the login with `mqtt-bridge check --connect`; a broker keeps only so many messages meanwhile";
+        "correct what the cause names (the server, the network or the login); the bridge keeps retrying, and `mqtt-bridge reconnect SESSION` tries at once; a broker keeps only so many messages meanwhile";
     /// A source has not answered the subscriptions yet.
     SourceNotSubscribed "source_not_subscribed", Critical, "BridgeSubscriptionRefused",
         "if this lasts, look at the log of the server; replicas also wait until their database or lease has recorded a new filter";
@@ -88,7 +88,7 @@ condition_types! {
         "resume it with `mqtt-bridge bindings resume`";
     /// A session that bindings send to has no connection.
     DestinationDown "destination_down", Critical, "BridgeSessionDown",
-        "check the server, the network and the login with `mqtt-bridge check --connect`";
+        "correct what the cause names (the server, the network or the login); the bridge keeps retrying, and `mqtt-bridge reconnect SESSION` tries at once";
     /// A destination accepts no messages for now.
     DestinationOverloaded "destination_overloaded", Warning, "BridgeQueueBlocked",
         "raise the limits of the destination, or send less with `catch_up.rate`";
