@@ -118,7 +118,7 @@ impl ReaderRole {
         let records = session.two_way().records().clone();
         records.all.loaded().await;
         if let Some(file) = &self.config().values_file {
-            values_file::take_values(&records, file).await;
+            values_file::take_values(&records, file, self.known_filters.store()).await;
         }
         if !wanted.ordered.is_empty() {
             values_file::take_contested(&records, self.known_filters.store()).await;

@@ -5,8 +5,8 @@ use std::time::Duration;
 use std::{fs, io};
 
 use bridge_core::{
-    Document, RetainedDigest, RetainedKey, RetainedOrigin, RetainedRecord, StateStore, Stored,
-    TwoWayState,
+    Document, DocumentFault, RetainedDigest, RetainedKey, RetainedOrigin, RetainedRecord,
+    StateStore, Stored, TwoWayState,
 };
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
@@ -23,36 +23,57 @@ const STORE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Adds the messages in the file `sessions/ID.values` to the records, and removes the file when they are saved.
 /// The file does not say who has published them, so they all count as the bridge's own.
-pub(crate) async fn take_values(records: &SessionRecords, path: &Path) {
+pub(crate) async fn take_values(records: &SessionRecords, path: &Path, store: &dyn StateStore) {
     let file = path.to_owned();
     let bytes = spawn_blocking(|| fs::read(file)).await;
-    let damaged = || io::Error::new(io::ErrorKind::InvalidData, "the file is damaged");
-    let values = bytes.map_err(io::Error::other).flatten();
-    match values.and_then(|bytes| decode(&bytes).ok_or_else(damaged)) {
-        Ok(values) => {
-            for (topic, payload) in values {
-                add(records, topic, |state| {
-                    (state.payload, state.origin) = (Some(payload), RetainedOrigin::Bridge);
-                });
-            }
-            let (all, file) = (records.all.clone(), path.to_owned());
-            let imported = all.latest();
-            records.all.when_saved(move || {
-                // If the file stays, the next start reads it again.
-                if all.is_saved_through(imported) {
-                    let _ = fs::remove_file(file);
-                }
-            });
-        }
-        Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-        Err(error) => warn!(
-            event = "retained_records_lost",
-            file = %path.display(),
-            %error,
-            "cannot read which retained messages have crossed before this start: on a route in \
-             both directions, an old message may replace one that was published meanwhile"
-        ),
+    let bytes = match bytes.map_err(io::Error::other).flatten() {
+        Ok(bytes) => bytes,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return,
+        Err(error) => return log_loss(path, &error.to_string()),
+    };
+    let Some(values) = decode(&bytes) else {
+        return set_aside(path, crc32c::crc32c(&bytes), store).await;
+    };
+    for (topic, payload) in values {
+        add(records, topic, |state| {
+            (state.payload, state.origin) = (Some(payload), RetainedOrigin::Bridge);
+        });
     }
+    let (all, file) = (records.all.clone(), path.to_owned());
+    let imported = all.latest();
+    records.all.when_saved(move || {
+        // If the file stays, the next start reads it again.
+        if all.is_saved_through(imported) {
+            let _ = fs::remove_file(file);
+        }
+    });
+}
+
+/// Keeps a damaged file under another name, and reports it like any other damaged document (I14).
+async fn set_aside(path: &Path, checksum: u32, store: &dyn StateStore) {
+    let copy = path.with_added_extension(format!("{checksum:08x}.bad"));
+    let fault = DocumentFault::Damaged {
+        name: path.display().to_string(),
+        copy: copy.display().to_string(),
+    };
+    let file = path.to_owned();
+    let renamed = spawn_blocking(|| fs::rename(file, copy)).await;
+    let why = match renamed.map_err(io::Error::other).flatten() {
+        Ok(()) => "the file is damaged".to_owned(),
+        Err(error) => format!("the file is damaged, and cannot be renamed: {error}"),
+    };
+    log_loss(path, &why);
+    store.report(fault);
+}
+
+fn log_loss(path: &Path, error: &str) {
+    warn!(
+        event = "retained_records_lost",
+        file = %path.display(),
+        error,
+        "cannot read which retained messages have crossed before this start: on a route in \
+         both directions, an old message may replace one that was published meanwhile"
+    );
 }
 
 /// Adds the contested topics to the records. If the store fails, the next start tries again.

@@ -83,6 +83,29 @@ async fn i41_after_a_rollout_in_an_outage_the_limits_drop_what_they_would_have_d
 }
 
 #[tokio::test]
+async fn i14_a_queue_with_a_damaged_note_is_adopted_whole_and_the_log_has_the_note_once() {
+    let (mut brokers, database) = tokio::join!(Brokers::start(), Postgres::start());
+    let config = brokers.config();
+    let mut gone = member(&config, &database, 0).await;
+    take_down(&mut brokers.uplink).await;
+    brokers.publish(0..100).await;
+    until_queued([&gone], [100]).await;
+    gone.stop().await;
+    let damage = r#"UPDATE bridge_owner SET note = '{"shares": "scrambled"}'"#;
+    database.sql(damage).await;
+
+    brokers.uplink.accept().await;
+    let heir = member(&config, &database, 1).await;
+    brokers.collector.until(100, TIMEOUT).await;
+    heir.until_logged("owner_note_damaged", 1).await;
+    let log = heir.stderr();
+    let events = log.lines().filter(|it| it.contains("owner_note_damaged"));
+    let events: Vec<_> = events.collect();
+    assert_eq!(events.len(), 1, "{log}");
+    assert!(events[0].contains("shares"), "{log}");
+}
+
+#[tokio::test]
 async fn i41_the_backlog_of_a_member_without_a_connection_goes_to_another_one_only_if_that_can_deliver()
  {
     let (mut brokers, database) = tokio::join!(Brokers::start(), Postgres::start());

@@ -464,3 +464,21 @@ async fn i08_the_record_of_version_0_2_keeps_an_old_message_from_coming_back() {
     assert_eq!(env.equal_values().await, all("a", "new"));
     eventually("the old file is removed", || !file.exists()).await;
 }
+
+#[tokio::test]
+async fn i14_a_damaged_record_of_values_is_a_condition_and_is_kept() {
+    const DAMAGED: &[u8] = b"bridge-values-1\0 cut";
+    let mut env = TwoWay::start("protocol: 5, session_mode: ephemeral", BOTH).await;
+    env.bridge.stop().await;
+    publish(env.broker(PLANT).port(), retained("xyz/a", "new")).await;
+    let folder = env.installation.data_dir().join("sessions");
+    std::fs::create_dir_all(&folder).unwrap();
+    std::fs::write(folder.join("cloud.values"), DAMAGED).unwrap();
+    env.bridge.start_with_empty_log().await;
+    env.bridge.until_status("cloud.values is damaged").await;
+    assert_eq!(env.bridge.logged("document_unreadable"), 1);
+    assert_eq!(env.equal_values().await, all("a", "new"));
+    let copy = format!("cloud.values.{:08x}.bad", crc32c::crc32c(DAMAGED));
+    assert_eq!(std::fs::read(folder.join(copy)).unwrap(), DAMAGED);
+    assert!(!folder.join("cloud.values").exists());
+}
