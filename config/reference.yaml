@@ -29,7 +29,8 @@ limits:
   # The default is half of the limit of the container or service, or else a quarter of the memory of the machine.
   memory: 128 MiB
   # The disk space for the journal, the trail and the archive in `data_dir`. The default is nine tenths of the space
-  # that other files leave free on the volume. This field can only lower that amount.
+  # that other files leave free on the volume. This field can only lower that amount. On tmpfs, the default is also at
+  # most half of the memory that the memory budget leaves.
   disk: 2 GiB
 
 # Where messages wait. Without this section, they wait in the journal in `data_dir`. With it, they wait in a PostgreSQL

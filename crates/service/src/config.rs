@@ -52,6 +52,9 @@ pub struct Config {
     pub limits: LimitSettings,
     /// `limits.memory`, or its default on this machine.
     pub memory: MemoryBudget,
+    /// `limits.disk`, or its default for a journal in memory, in bytes. With `None`, only the volume limits the
+    /// disk budget.
+    pub disk_limit: Option<u64>,
     /// The store in which messages wait.
     pub store: StoreConfig,
     /// How much of the trail is kept; `None` if the trail is off.
@@ -361,13 +364,16 @@ pub(crate) fn read(
     let shared_queue = store
         .as_ref()
         .and_then(|store| store.settings.get::<SharedQueue>());
+    let mut is_journal_in_memory = false;
     if let Some(folder) = &fields.data_dir {
         let has_journal = store
             .as_ref()
             .is_none_or(|store| store.name == store::JOURNAL);
         data_dir::check(&root.at("data_dir"), folder, has_journal);
-        if has_journal && !fields.allow_temporary_data_dir {
-            data_dir::check_on_disk(&root.at("data_dir"), folder);
+        if has_journal {
+            let is_accepted = fields.allow_temporary_data_dir;
+            is_journal_in_memory =
+                data_dir::check_in_memory(&root.at("data_dir"), folder, is_accepted);
         }
     }
     let data_dir = fields.data_dir.map_or_default(|folder| folder.0);
@@ -379,6 +385,7 @@ pub(crate) fn read(
     let mut table = SessionTable::open(&root.at("sessions"), &schemas)?;
     let mut archives = ArchiveSections::new(root, fields.archive);
     let memory = fields.limits.memory_budget(root);
+    let disk_limit = fields.limits.disk_limit(root, is_journal_in_memory);
     let tables = tables::read(&root.at("tables"), memory);
     let steps: Vec<_> = steps
         .iter()
@@ -446,6 +453,7 @@ pub(crate) fn read(
         data_dir,
         limits: fields.limits,
         memory,
+        disk_limit,
         store: store?,
         trail,
         archive,

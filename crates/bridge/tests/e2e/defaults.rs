@@ -186,6 +186,29 @@ async fn i43_a_data_folder_in_memory_has_to_be_accepted_by_name() {
     assert_eq!(accepted.out.lines().count(), 1, "{}", accepted.out);
 }
 
+#[tokio::test]
+async fn i34_with_a_data_folder_in_memory_both_budgets_together_fit_into_the_memory() {
+    let config = TestConfig::between("mqtt://127.0.0.1:1", "mqtt://127.0.0.1:2")
+        .top("allow_temporary_data_dir: true");
+    let installation = Installation::new(&config);
+    let info = std::fs::read_to_string("/proc/meminfo").unwrap();
+    let total = info.lines().find_map(|it| it.strip_prefix("MemTotal:"));
+    let kib: u64 = total.unwrap().replace("kB", "").trim().parse().unwrap();
+    // The volume is twice as large as the memory. It takes none while it is empty.
+    let _volume = installation.mount_volume(kib / 512).await;
+    let file = installation.config_path();
+    let budgets = async || {
+        let checked = run(&["check", "--json", file.to_str().unwrap()], &[], b"").await;
+        let budgets = checked.json()["budgets"].clone();
+        ["memory_bytes", "disk_bytes"].map(|name| budgets[name].as_u64().unwrap())
+    };
+    let [memory, disk] = budgets().await;
+    assert!(memory + disk < kib * 1_024, "{memory} + {disk}");
+
+    installation.edit(|yaml| format!("limits: {{ disk: {kib} KiB }}\n{yaml}"));
+    assert_eq!(budgets().await, [memory, kib * 1_024], "a declared limit");
+}
+
 /// On Linux, a listener on all addresses also answers at 127.0.0.2.
 #[cfg(feature = "http")]
 #[tokio::test]

@@ -57,17 +57,20 @@ pub(super) fn check(field: &Cursor<'_>, folder: &FilePath, has_journal: bool) {
     }
 }
 
-/// A folder in memory loses all waiting messages at a reboot, so the file has to accept it (I43).
-pub(super) fn check_on_disk(field: &Cursor<'_>, folder: &FilePath) {
-    if matches!(folder.inspect(is_in_memory), Ok(true)) {
+/// Whether the folder is in memory. Such a folder loses all waiting messages at a reboot, so the file has to
+/// accept it (I43).
+pub(super) fn check_in_memory(field: &Cursor<'_>, folder: &FilePath, is_accepted: bool) -> bool {
+    let in_memory = matches!(folder.inspect(is_in_memory), Ok(true));
+    if in_memory && !is_accepted {
         field.must_choose(
             format_args!(
                 "`{}` is in memory (tmpfs), so waiting messages and dead letters would not outlive a reboot",
                 field.shown()
             ),
-            "name a folder on a disk, or accept that with `allow_temporary_data_dir: true`, and set `limits.disk` to what the memory can spare",
+            "name a folder on a disk, or accept that with `allow_temporary_data_dir: true`",
         );
     }
+    in_memory
 }
 
 /// Whether the folder, or else the nearest one above it that exists, is on a tmpfs or a ramfs.

@@ -69,7 +69,7 @@ impl DiskBudget {
     /// Measures the volume of the data folder, which need not exist yet. This call blocks the thread.
     /// `None` if the volume cannot be asked.
     pub fn measure(config: &Config) -> Option<Self> {
-        Self::of_folder(&config.data_dir, config.limits.disk, recording(config))
+        Self::of_folder(&config.data_dir, config.disk_limit, recording(config))
     }
 
     /// A trail or an archive that is off cannot give way, so its files count as those of another program.
@@ -97,7 +97,7 @@ impl DiskBudget {
         config: &Config,
         users: Option<Arc<Mutex<DiskUsers>>>,
     ) -> Polled<Option<Self>> {
-        let (folder, limit) = (config.data_dir.clone(), config.limits.disk);
+        let (folder, limit) = (config.data_dir.clone(), config.disk_limit);
         let recording = recording(config);
         let measure = move || {
             let budget = Self::of_folder(&folder, limit, recording)?;

@@ -568,6 +568,7 @@ impl Bridge {
             data_dir: DATA_DIR.into(),
             limits: bridge_service::LimitSettings::default(),
             memory: bridge_core::MemoryBudget::default().with_cache_limit(cache_limit),
+            disk_limit: None,
             session_ids: self.session_ids.clone(),
             files: std::collections::BTreeMap::new(),
             removed: self.removed.clone(),
