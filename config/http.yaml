@@ -34,7 +34,7 @@ sessions:
     #   header: X-Hub-Signature-256
     # allow_anonymous: false
     # allowed_origins: ["https://app.example.com"]
-    # max_body_size: 4 MiB
+    # max_body_size: 4 MiB        # the default follows from the memory budget
     # settle_timeout: 10s
 
 routes:

@@ -24,6 +24,7 @@ use percent_encoding::percent_decode_str;
 use serde_json::json;
 use subtle::ConstantTimeEq as _;
 use tokio::sync::{Semaphore, SemaphorePermit, mpsc, oneshot};
+use tokio::task::spawn_blocking;
 use tokio::time::{Instant, timeout, timeout_at};
 use tracing::warn;
 
@@ -34,11 +35,14 @@ use crate::login::{ExpectedSecret, authorization};
 use crate::settings::HttpSettings;
 use crate::signature::{SignatureError, SignatureSettings};
 
-/// The memory for bodies on their way into the inbox has this many parts.
+/// Each of the two pools of memory for bodies on their way into the inbox has this many parts.
 const BODY_PARTS: u32 = 4_096;
 /// A body of this size needs none of that memory: the number of connections limits such bodies. So
 /// slow clients with large bodies do not delay small ones.
 const SMALL_BODY: usize = 8 << 10;
+/// A body takes at most this much from the first pool, and only a larger one needs the second pool. So a large
+/// body, or one whose size is not known yet, does not delay ordinary ones.
+const ORDINARY_BODY: u64 = 4 << 20;
 
 /// The status of a request that is not accepted, and the explanation for its client.
 type Declined = (StatusCode, &'static str);
@@ -81,7 +85,17 @@ pub(crate) struct HttpEndpoint {
     has_logged_origin: AtomicBool,
     keys: Mutex<KnownKeys>,
     saves: mpsc::Sender<SaveRequest>,
+    /// The largest body in bytes, before and after it is decoded.
+    body_limit: u64,
     bodies: Semaphore,
+    large_bodies: Semaphore,
+}
+
+/// What one request has of the two pools. It never waits for the first pool while it has a part of the second one.
+#[derive(Default)]
+struct BodyMemory<'a> {
+    ordinary: Option<SemaphorePermit<'a>>,
+    large: Option<SemaphorePermit<'a>>,
 }
 
 impl HttpEndpoint {
@@ -95,6 +109,7 @@ impl HttpEndpoint {
         // A client repeats a request whose answer it has missed.
         inbox.expect_unmarked_redeliveries();
         Self {
+            body_limit: settings.options.body_limit(settings.memory),
             settings,
             filters: filters.iter().map(|filter| (filter, ())).collect(),
             inbox,
@@ -106,6 +121,7 @@ impl HttpEndpoint {
             keys: Mutex::new(keys),
             saves,
             bodies: Semaphore::new(BODY_PARTS as usize),
+            large_bodies: Semaphore::new(BODY_PARTS as usize),
         }
     }
 
@@ -168,8 +184,8 @@ impl HttpEndpoint {
         }
         let topic = self.topic(head.uri.path())?;
         let coding = ContentCoding::take_from(&mut head.headers).map_err(|_| UNKNOWN_ENCODING)?;
-        let limit = self.settings.options.max_body_size;
-        let (mut payload, mut memory) = self.read(body, slot, coding.map_or(0, |_| limit)).await?;
+        let decoded_size = coding.map_or(0, |_| self.body_limit);
+        let (mut payload, mut memory) = self.read(body, slot, decoded_size).await?;
         let signature = self.settings.options.signature.as_ref();
         if let Some(signature) = signature {
             self.check_signature(signature, &head, &payload, peer)
@@ -180,15 +196,7 @@ impl HttpEndpoint {
         // From here on the client waits for the bridge.
         slot.inspect(|slot| slot.protect());
         if let Some(coding) = coding {
-            if memory.is_none() {
-                memory = Some(self.reserve(limit).await?);
-            }
-            payload = coding
-                .decode(&payload, limit)
-                .map_err(|error| match error.kind() {
-                    io::ErrorKind::FileTooLarge => TOO_LARGE,
-                    _ => (StatusCode::BAD_REQUEST, "the body cannot be decompressed"),
-                })?;
+            payload = self.decode(coding, payload, &mut memory).await?;
         }
         let time_limit = self.settings.options.settle_timeout;
         let message = message(&head, topic, payload);
@@ -338,16 +346,17 @@ impl HttpEndpoint {
         is_taken.then_some(topic).ok_or(NO_ROUTE)
     }
 
-    /// Reads a body. Unless it is small, also returns its part of the memory for all bodies, with `more` bytes.
+    /// Reads a body. Unless it is small, also returns its part of the memory for all bodies, with `more` bytes
+    /// for the decoded body.
     async fn read(
         &self,
         mut body: RequestBody,
         slot: Option<&ConnectionSlot>,
         more: u64,
-    ) -> Result<(Bytes, Option<SemaphorePermit<'_>>), Declined> {
-        let limit = self.settings.options.max_body_size;
+    ) -> Result<(Bytes, BodyMemory<'_>), Declined> {
+        let limit = self.body_limit;
         let largest = body.size_hint().upper().unwrap_or(limit);
-        let (mut payload, mut memory) = (Vec::new(), None);
+        let (mut payload, mut memory) = (Vec::new(), BodyMemory::default());
         let (mut deadline, mut renewed_at) = (Instant::now() + self.settings.answer_timeout, 0);
         while body
             .size_hint()
@@ -361,11 +370,17 @@ impl HttpEndpoint {
             };
             let frame = frame.map_err(|_| (StatusCode::BAD_REQUEST, "the body is incomplete"))?;
             let data = frame.into_data().unwrap_or_default();
-            if memory.is_none() && payload.len() + data.len() > SMALL_BODY {
-                let waits_since = Instant::now();
-                memory = Some(self.reserve(largest.saturating_add(more)).await?);
-                deadline += waits_since.elapsed();
+            let size = payload.len() + data.len();
+            let waits_since = Instant::now();
+            if memory.ordinary.is_none() && size > SMALL_BODY {
+                let bytes = largest.min(ORDINARY_BODY) + more.min(ORDINARY_BODY);
+                memory.ordinary = Some(self.reserve(&self.bodies, bytes).await?);
             }
+            if memory.large.is_none() && size as u64 > ORDINARY_BODY {
+                let bytes = largest.saturating_add(more);
+                memory.large = Some(self.reserve(&self.large_bodies, bytes).await?);
+            }
+            deadline += waits_since.elapsed();
             payload.extend_from_slice(&data);
             if payload.len() >= renewed_at + MIN_PROGRESS {
                 deadline = Instant::now() + self.settings.answer_timeout;
@@ -376,13 +391,45 @@ impl HttpEndpoint {
         Err(TOO_LARGE)
     }
 
-    /// Waits for the memory for a whole body. Bodies that got their memory piece by piece could all
-    /// remain incomplete.
-    async fn reserve(&self, bytes: u64) -> Result<SemaphorePermit<'_>, Declined> {
+    /// Decodes a body. Only the result shows its size, so a large result is decoded again when it has its memory.
+    async fn decode<'a>(
+        &'a self,
+        coding: ContentCoding,
+        body: Bytes,
+        memory: &mut BodyMemory<'a>,
+    ) -> Result<Bytes, Declined> {
+        let declined = |error: io::Error| match error.kind() {
+            io::ErrorKind::FileTooLarge => TOO_LARGE,
+            _ => (StatusCode::BAD_REQUEST, "the body cannot be decompressed"),
+        };
+        let limit = self.body_limit;
+        let ordinary = limit.min(ORDINARY_BODY);
+        if memory.ordinary.is_none() {
+            memory.ordinary = Some(self.reserve(&self.bodies, ordinary).await?);
+        }
+        let decoded = coding.decode(&body, ordinary).map_err(declined);
+        if decoded != Err(TOO_LARGE) || limit == ordinary {
+            return decoded;
+        }
+        if memory.large.is_none() {
+            memory.large = Some(self.reserve(&self.large_bodies, limit).await?);
+        }
+        // This can take a second, during which other sessions have to send their pings (I28).
+        let decoded = spawn_blocking(move || coding.decode(&body, limit)).await;
+        decoded.map_err(|_| NOT_SETTLED)?.map_err(declined)
+    }
+
+    /// Waits for `bytes` of a pool, which is as large as the memory of the source. A body that needs more has the
+    /// pool for itself. Bodies that got their memory piece by piece could all remain incomplete.
+    async fn reserve<'a>(
+        &self,
+        pool: &'a Semaphore,
+        bytes: u64,
+    ) -> Result<SemaphorePermit<'a>, Declined> {
         let parts = (bytes.saturating_mul(BODY_PARTS.into())).div_ceil(self.inbox.memory_limit());
         let parts = u32::try_from(parts).map_or(BODY_PARTS, |parts| parts.min(BODY_PARTS));
         let time_limit = self.settings.options.settle_timeout;
-        let permit = timeout(time_limit, self.bodies.acquire_many(parts)).await;
+        let permit = timeout(time_limit, pool.acquire_many(parts)).await;
         permit.ok().and_then(Result::ok).ok_or(NOT_SETTLED)
     }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bridge_config::Cursor;
 use bridge_config::types::{Pairs, at_least_one, duration, never_sent, size};
-use bridge_core::Envelope;
+use bridge_core::{Envelope, MemoryBudget};
 use bridge_transport_kit::credentials::SecretSource;
 use bridge_transport_kit::keys::{Secret, Trust};
 use bridge_transport_kit::{LoginSettings, Roles, TemplateText, TokenSettings};
@@ -41,9 +41,10 @@ pub struct HttpOptions {
     /// As a source: `true` accepts that everybody who can reach the address can send messages; without it,
     /// an address other than loopback needs a login.
     pub(crate) allow_anonymous: bool,
-    /// As a source: the largest body; a larger one is answered with 413.
-    #[schemars(transform = size("1 KiB", "64 MiB"), extend("default" = "4 MiB"))]
-    pub(crate) max_body_size: u64,
+    /// As a source: the largest body; a larger one is answered with 413; the default is 1/32 of the memory budget,
+    /// and at least `4 MiB`.
+    #[schemars(transform = size("1 KiB", "255 MiB"))]
+    max_body_size: Option<u64>,
     /// As a source: how long a request waits until all bindings have settled its message; then the
     /// answer is 503.
     #[schemars(transform = duration("100ms", "5m"), extend("default" = "10s"))]
@@ -129,6 +130,12 @@ impl HttpOptions {
     /// The password or the bearer token.
     pub(crate) fn secret(&self) -> Option<SecretSource> {
         self.token.secret(&self.login)
+    }
+
+    /// The largest body of a source in bytes, for a bridge with this budget.
+    pub(crate) fn body_limit(&self, memory: MemoryBudget) -> u64 {
+        self.max_body_size
+            .unwrap_or_else(|| memory.largest_message())
     }
 }
 

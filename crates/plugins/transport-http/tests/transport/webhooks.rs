@@ -1,11 +1,15 @@
 //! HTTP and strangers: repeated, signed and forged requests, and the headers of publishers.
 
+use std::io::Read as _;
 use std::time::{Duration, Instant};
 
 use bridge_system_tests::transports::{command, holding, receiving};
 use bridge_testkit::systems::{HttpApp, ServerMessage};
 use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
 use bridge_testkit::{PortLease, RawProperty, RawPublish, executable, http, wait_until};
+use flate2::read::{DeflateEncoder, GzEncoder, ZlibEncoder};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpStream;
 
 async fn listening(fields: &str) -> (PortLease, ConformanceSetup) {
     let port = PortLease::take();
@@ -241,13 +245,69 @@ async fn check_connect_fails_for_a_server_of_another_protocol() {
     }
 }
 
+/// Starts the bridge again with this memory budget.
+async fn set_memory(site: &mut ConformanceSetup, size: &str) {
+    let with_budget = |text: &str| format!("limits: {{ memory: {size} }}\n{text}");
+    site.installation.edit(with_budget);
+    site.kill_and_start().await;
+}
+
+/// Sends a request with these further headers, and with the beginning of its body.
+async fn begin_post(port: &PortLease, headers: &str, body: &[u8]) -> TcpStream {
+    let head = format!("POST /t HTTP/1.1\r\nhost: x\r\n{headers}\r\n\r\n");
+    let address = ("127.0.0.1", port.port());
+    let mut stream = TcpStream::connect(address).await.unwrap();
+    stream.write_all(head.as_bytes()).await.unwrap();
+    stream.write_all(body).await.unwrap();
+    stream
+}
+
+async fn status_line(mut stream: TcpStream) -> String {
+    let mut line = [0; 12];
+    stream.read_exact(&mut line).await.unwrap();
+    String::from_utf8_lossy(&line).into_owned()
+}
+
+/// A budget of 256 MiB allows 8 MiB.
+#[tokio::test]
+async fn i43_the_largest_body_follows_from_the_memory_budget() {
+    const LARGEST: usize = 8 << 20;
+    let (port, mut site) = listening("settle_timeout: 5m").await;
+    set_memory(&mut site, "256 MiB").await;
+    let mut subscriber = site.subscriber().await;
+    assert_eq!(post(&port, &[], &"x".repeat(LARGEST)).await, 202);
+    let length = format!("content-length: {}", LARGEST + 1);
+    let refused = begin_post(&port, &length, b"").await;
+    assert_eq!(status_line(refused).await, "HTTP/1.1 413");
+    for (size, expected) in [(LARGEST + 1, "HTTP/1.1 413"), (LARGEST, "HTTP/1.1 202")] {
+        let plain = vec![b'x'; size];
+        let mut body = Vec::new();
+        let mut encoder = GzEncoder::new(&plain[..], flate2::Compression::fast());
+        encoder.read_to_end(&mut body).unwrap();
+        let headers = format!("content-encoding: gzip\r\ncontent-length: {}", body.len());
+        let sent = begin_post(&port, &headers, &body).await;
+        assert_eq!(status_line(sent).await, expected, "{size} bytes");
+    }
+    for _ in 0..2 {
+        let arrived = subscriber.recv(TIMEOUT).await.unwrap();
+        assert_eq!(arrived.payload.len(), LARGEST);
+    }
+}
+
+#[tokio::test]
+async fn i34_a_large_body_that_stalls_delays_no_ordinary_one() {
+    // More than the buffers of a socket hold, so the bridge has reserved its memory when all is written.
+    const SIZE: usize = 48 << 20;
+    let (port, mut site) = listening("settle_timeout: 5m, answer_timeout: 1h").await;
+    set_memory(&mut site, "2 GiB").await;
+    let mut chunk = format!("{SIZE:x}\r\n").into_bytes();
+    chunk.resize(chunk.len() + SIZE, b'x');
+    let _stalled = begin_post(&port, "transfer-encoding: chunked", &chunk).await;
+    assert_eq!(post(&port, &[], &"y".repeat(1 << 20)).await, 202);
+}
+
 #[tokio::test]
 async fn a_compressed_body_arrives_decoded_and_cannot_exceed_the_limit() {
-    use std::io::Read as _;
-
-    use flate2::read::{DeflateEncoder, GzEncoder, ZlibEncoder};
-    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-
     let (port, site) = listening("max_body_size: 4 KiB").await;
     let mut subscriber = site.subscriber().await;
     let (level, text, bomb) = (
@@ -271,7 +331,7 @@ async fn a_compressed_body_arrives_decoded_and_cannot_exceed_the_limit() {
             "POST /t HTTP/1.1\r\nhost: x\r\nconnection: close\r\ncontent-encoding: {coding}\r\ncontent-length: {}\r\n\r\n",
             body.len()
         );
-        let mut stream = tokio::net::TcpStream::connect(("127.0.0.1", port.port()))
+        let mut stream = TcpStream::connect(("127.0.0.1", port.port()))
             .await
             .unwrap();
         stream
