@@ -2,7 +2,7 @@
 
 use std::any::TypeId;
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::fmt::{self, Display};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -27,6 +27,10 @@ const MAX_DIAGNOSTICS: usize = 500;
 pub(crate) struct Document<'a> {
     pub(crate) source: SourceFile,
     root: Node,
+    /// The positions of all keys, values and anchors.
+    texts: Vec<Range<usize>>,
+    /// The positions of the keys and values that were read as settings. A report masks all other `texts`.
+    read_texts: RefCell<HashSet<Range<usize>>>,
     pub(crate) folder: &'a Path,
     host: &'a dyn Host,
     /// Whether files with secrets are checked.
@@ -41,7 +45,7 @@ pub(crate) struct ReadState {
     warnings: Vec<Diagnostic>,
     /// The paths of the values that are wrong or missing.
     invalid: BTreeSet<String>,
-    /// The values that their schema calls secret.
+    /// The values that their schema calls secret, and the parts of unknown keys that may be secret.
     pub(crate) secrets: Vec<Range<usize>>,
     /// The possible fields of each section that was checked, by its path.
     pub(crate) fields: HashMap<String, Vec<String>>,
@@ -77,22 +81,20 @@ impl<'a> Document<'a> {
     ) -> Result<Self, Report> {
         let mut root = match yaml::parse(&source) {
             Ok(root) => root,
-            Err((span, mut error)) => {
-                let source = source.masking_words();
-                if let ParseError::NeedsQuotes(value) = &mut error
-                    && source.hides_part_of(&span)
-                {
-                    *value = value.chars().take(1).chain(secrets::MASK.chars()).collect();
-                }
-                return Err(Report::single(source, span, &error));
+            Err((span, error)) => {
+                return Err(Report::single(source.masking_values(), span, &error));
             }
         };
+        let mut texts = Vec::new();
+        secrets::texts(&root, source.text(), &mut texts);
         for range in secrets::ranges(&mut root, source.text()) {
             source.hide(range);
         }
         Ok(Self {
             source,
             root: root.merged(),
+            texts,
+            read_texts: RefCell::default(),
             folder: folder.unwrap_or(Path::new("")),
             host,
             opens_files: true,
@@ -114,6 +116,11 @@ impl<'a> Document<'a> {
             key_span: start..start,
             span: start..start,
         }
+    }
+
+    /// From now on, a report may show the key or the value at `span`, unless it is a secret.
+    pub(crate) fn mark_read(&self, span: &Range<usize>) {
+        self.read_texts.borrow_mut().insert(span.clone());
     }
 
     fn redacted(&self, node: &Node) -> serde_json::Value {
@@ -153,7 +160,9 @@ impl<'a> Document<'a> {
 
     pub(crate) fn into_report(mut self) -> Report {
         let state = self.state.into_inner();
-        for range in state.secrets {
+        let read = self.read_texts.into_inner();
+        let unread = self.texts.into_iter().filter(|it| !read.contains(it));
+        for range in state.secrets.into_iter().chain(unread) {
             self.source.hide(range);
         }
         let mut diagnostics = [state.errors, state.open_choices, state.warnings].concat();
@@ -453,7 +462,11 @@ impl<'a> Cursor<'a> {
         self.entries().iter().find(|entry| entry.key == name)
     }
 
+    /// From now on, a report may show the key of `entry`.
     pub(crate) fn child(&self, name: &str, entry: Option<&'a MapEntry>) -> Self {
+        if let Some(entry) = entry {
+            self.document.mark_read(&entry.key_span);
+        }
         let key_span = entry.map_or(&self.key_span, |entry| &entry.key_span);
         let separator = if self.path.is_empty() { "" } else { "." };
         let child = Self {
@@ -482,12 +495,16 @@ impl<'a> Cursor<'a> {
         self
     }
 
-    /// The text before its variables are replaced.
+    /// The text before its variables are replaced. From now on, a report may show it, unless it is a secret.
     pub(crate) fn written(&self) -> &'a str {
-        match self.node.map(|node| &node.value) {
-            Some(Value::Scalar { text, .. }) => text,
-            _ => "",
-        }
+        let Some(node) = self.node else {
+            return "";
+        };
+        let Value::Scalar { text, .. } = &node.value else {
+            return "";
+        };
+        self.document.mark_read(&node.span);
+        text
     }
 
     /// The bytes of the value in the file, with its quotes.

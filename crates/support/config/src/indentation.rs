@@ -69,7 +69,8 @@ pub(crate) fn unquoted(text: &str, at: usize) -> Option<(Range<usize>, ParseErro
     let line = text.get(start..)?.lines().next()?;
     let (key, value) = line.split_once(": ")?;
     let value = value.trim();
-    let close = match value.chars().next()? {
+    let open = value.chars().next()?;
+    let close = match open {
         '{' => '}',
         '[' => ']',
         _ => return None,
@@ -79,7 +80,7 @@ pub(crate) fn unquoted(text: &str, at: usize) -> Option<(Range<usize>, ParseErro
         return None;
     }
     let from = start + key.len() + 2;
-    let problem = ParseError::NeedsQuotes(value.to_owned());
+    let problem = ParseError::NeedsQuotes(open);
     Some((from..from + value.len(), problem))
 }
 
@@ -191,7 +192,7 @@ sessions:
         let source = |text| crate::report::source::SourceFile::new("x".to_owned(), text);
         let parsed = crate::yaml::parse(&source(at("client_id: {topic}/x")));
         let (span, problem) = parsed.err().unwrap();
-        assert_eq!(problem, ParseError::NeedsQuotes("{topic}/x".to_owned()));
+        assert_eq!(problem, ParseError::NeedsQuotes('{'));
         assert_eq!(&at("client_id: {topic}/x")[span], "{topic}/x");
         assert!(crate::yaml::parse(&source(at("client_id: {a: b}"))).is_ok());
     }

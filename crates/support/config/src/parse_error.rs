@@ -35,8 +35,8 @@ pub(crate) enum ParseError {
     Tag,
     #[error("a key must be text, not a list or a map")]
     KeyNotText,
-    #[error("a value that begins with `{}` needs quotes", .0.chars().next().unwrap_or('{'))]
-    NeedsQuotes(String),
+    #[error("a value that begins with `{0}` needs quotes")]
+    NeedsQuotes(char),
     #[error("the environment variable `{0}` is not set")]
     VariableUnset(String),
     #[error("the environment variable `{0}` is not valid UTF-8")]
@@ -65,7 +65,7 @@ impl ParseError {
             Self::Indentation { .. } => "indent it like the lines that belong to the same section",
             Self::NoColon => "add it; or indent the next line like this one",
             Self::TooDeep { .. } => "indent both lines alike if they belong to the same section",
-            Self::NeedsQuotes(value) => &format!("write \"{value}\""),
+            Self::NeedsQuotes(_) => "put the whole value in quotes",
             Self::ManyDocuments => "keep one document per file: remove what follows `---`",
             Self::TooManyNodes => "write the values instead of the aliases",
             Self::Tag => "remove the tag, which begins with `!`",

@@ -1,15 +1,53 @@
 //! Finds the bytes of a file that are never shown, not even in the line next to an error.
+//!
+//! A report shows a key or a value only if the bridge has read it as one of its settings, because any other text
+//! may be a mistyped secret. [`texts`] lists what this rule applies to, and [`ranges`] finds the secrets among the
+//! settings.
 
 use std::ops::Range;
 
 use super::secret_names::names_a_secret;
-use super::yaml::{MapEntry, Node, Value};
+use super::yaml::{MERGE, MapEntry, Node, Value};
 
 /// What a message shows in the place of a secret.
 pub(crate) const MASK: &str = "•••";
 
 /// What a person may write between a name and its value where YAML needs `: `.
-const SEPARATORS: [char; 3] = [':', '=', ' '];
+pub(crate) const SEPARATORS: [char; 3] = [':', '=', ' '];
+
+/// Adds the positions of all keys, values and anchors in `node` to `found`.
+pub(crate) fn texts(node: &Node, file: &str, found: &mut Vec<Range<usize>>) {
+    match &node.value {
+        Value::Scalar { .. } if node.is_null() => {}
+        Value::Scalar { .. } => found.push(node.span.clone()),
+        Value::List(items) => {
+            for item in items {
+                texts(item, file, found);
+            }
+        }
+        Value::Map(entries) => {
+            for entry in entries {
+                if entry.key != MERGE {
+                    found.push(entry.key_span.clone());
+                }
+                if let Some(anchor) = anchor_after(entry.key_span.end, file) {
+                    found.push(anchor);
+                }
+                texts(&entry.node, file, found);
+            }
+        }
+    }
+}
+
+/// The anchor behind a key that ends at byte `at`. YAML takes the value in `password: &abc` for one.
+fn anchor_after(at: usize, file: &str) -> Option<Range<usize>> {
+    let value = file.get(at..)?.strip_prefix(':')?.trim_start_matches(' ');
+    if !value.starts_with('&') {
+        return None;
+    }
+    let start = file.len() - value.len();
+    Some(start..start + value.find(char::is_whitespace).unwrap_or(value.len()))
+}
 
 /// Finds the values whose key looks like the name of a secret, even if it is misspelt, and URLs
 /// that contain a user name, a password or a query, which may be a token.
@@ -36,19 +74,13 @@ fn collect(node: &mut Node, file: &str, secret: bool, found: &mut Vec<Range<usiz
             }
         }
         Value::Map(entries) => {
-            let mut follows_secret = false;
             for entry in entries {
                 let is_secret = secret || names_a_secret(&entry.key);
                 let after_key = file.get(entry.key_span.end..).unwrap_or_default();
                 let is_bare = entry.node.is_null() && !after_key.trim_start().starts_with(':');
-                let is_masked = (is_bare || has_lost_its_space(entry))
-                    && mask_key(entry, secret, follows_secret, found);
-                // YAML takes the beginning of `password: &abc` for the name of an anchor.
-                if is_secret && after_key.starts_with(": &") {
-                    let line = after_key.lines().next().unwrap_or_default();
-                    found.push(entry.key_span.end + 2..entry.key_span.end + line.len());
+                if is_bare || has_lost_its_space(entry) {
+                    mask_key(entry, secret, found);
                 }
-                follows_secret = is_secret || is_masked;
                 collect(&mut entry.node, file, is_secret, found);
             }
         }
@@ -62,13 +94,8 @@ fn has_lost_its_space(entry: &MapEntry) -> bool {
         && name.is_some_and(|name| names_a_secret(name) && !name.starts_with("x-"))
 }
 
-/// Masks the part of a key that was meant as a secret. Returns whether it has one.
-fn mask_key(
-    entry: &mut MapEntry,
-    secret: bool,
-    follows_secret: bool,
-    found: &mut Vec<Range<usize>>,
-) -> bool {
+/// Masks the part of a key that was meant as a secret.
+fn mask_key(entry: &mut MapEntry, secret: bool, found: &mut Vec<Range<usize>>) {
     let (key, span) = (&entry.key, &entry.key_span);
     let name = key.split_inclusive(SEPARATORS).next().unwrap_or_default();
     let has_value = name.len() < key.len();
@@ -76,11 +103,11 @@ fn mask_key(
         && (secret || names_a_secret(name.trim_end_matches(SEPARATORS)) || contains_a_secret(key));
     let kept = if is_secret {
         name
-    } else if (secret || follows_secret) && !key.contains(':') {
-        // `password: {a}` is a map with the key `a`. In `{password: a,b}`, the comma ends the password.
+    } else if secret && !key.contains(':') {
+        // `password: {a}` is a map with the key `a`. In `headers: {Key: a,b}`, the comma ends the value.
         ""
     } else {
-        return false;
+        return;
     };
     // A key in quotes is longer in the file.
     let visible = if span.len() == key.len() {
@@ -90,7 +117,6 @@ fn mask_key(
     };
     found.push(span.start + visible..span.end);
     entry.key = format!("{kept}{MASK}");
-    true
 }
 
 /// Whether a text is a URL with credentials, or has a word such as `token:abc`.

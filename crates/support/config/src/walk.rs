@@ -3,6 +3,7 @@
 //! A wrong value is reported and then counts as left out, so the walk and the rules can go on. The
 //! configuration is not used if anything was reported.
 
+mod unknown;
 mod values;
 
 use std::any::TypeId;
@@ -17,7 +18,6 @@ use crate::report::{Diagnostic, DiagnosticLevel};
 use crate::scalar::describe;
 use crate::schema::{Schema, Settings, as_clause, has_only_defaults, keyword, properties, texts};
 use crate::secrets::is_credential_header;
-use crate::suggest::{did_you_mean, listed, nearest};
 use crate::yaml::{MERGE, Value};
 
 /// Keys with this prefix are ignored. They hold values that are used elsewhere through anchors.
@@ -180,35 +180,29 @@ impl Cursor<'_> {
         }
         let known: Vec<String> = properties(schema).map(|(name, _)| name.clone()).collect();
         let mut misspelt = Vec::new();
+        let mut previous = None;
         for entry in self.entries() {
+            let before = previous.replace(entry);
             let name = &entry.key;
-            if known.contains(name) || name.starts_with(EXTENSION) {
+            if known.contains(name) {
+                self.document.mark_read(&entry.key_span);
                 continue;
             }
-            let field = self.child(name, Some(entry));
+            if name.starts_with(EXTENSION) {
+                continue;
+            }
             if name == MERGE {
                 let remedy = "write an alias, as in `<<: *defaults`";
+                let field = self.child(name, Some(entry));
                 field.key_error("`<<` takes a map, or a list of maps", remedy);
                 continue;
             }
-            if let Some((meant, _)) = name.split_once(':')
-                && known.iter().any(|name| name == meant)
-            {
-                misspelt.push(meant.to_owned());
-                let remedy = format!("put a space after the colon: `{meant}: …`");
-                field.key_error(&format!("unknown field `{name}`"), &remedy);
-                continue;
+            if let Some(meant) = self.report_unknown(entry, before, schema, &known) {
+                misspelt.push(meant);
             }
-            misspelt.extend(nearest(name, &known).cloned());
-            let remedy = self
-                .home_of(name, schema)
-                .or_else(|| did_you_mean(name, &known));
-            let remedy =
-                remedy.unwrap_or_else(|| format!("the possible fields are {}", listed(&known)));
-            field.key_error(&format!("unknown field `{name}`"), &remedy);
         }
         for name in texts(schema, "required").filter(|name| !self.has(name)) {
-            if misspelt.iter().any(|meant| meant == name) {
+            if misspelt.iter().any(|meant| *meant == name) {
                 self.at(name).mark_invalid();
             } else {
                 self.report_missing(schema, name);
@@ -228,25 +222,6 @@ impl Cursor<'_> {
             &format!("the field `{name}` is missing"),
             &format!("add `{name}`: {}", as_clause(&doc)),
         );
-    }
-
-    /// Says where a misplaced field belongs: in an outer section, or in an inner one.
-    fn home_of(&self, name: &str, schema: &Json) -> Option<String> {
-        let state = self.document.state.borrow();
-        let mut outer = self.path.as_str();
-        while !outer.is_empty() {
-            outer = outer.rsplit_once('.').map_or("", |(outer, _)| outer);
-            let mut fields = state.fields.get(outer).into_iter().flatten();
-            if fields.any(|field| field == name) {
-                return Some(match outer {
-                    "" => "it belongs to the top level of the file: indent it less".to_owned(),
-                    _ => format!("it belongs to `{outer}`: indent it less"),
-                });
-            }
-        }
-        let has_it = |section: &Json| properties(section).any(|(field, _)| field == name);
-        let (inner, _) = properties(schema).find(|(_, section)| has_it(section))?;
-        Some(format!("it belongs in `{inner}`"))
     }
 
     /// The valid fields of this section, and the defaults of the others.

@@ -194,6 +194,47 @@ fn a_secret_is_not_shown_however_it_is_mistyped() {
     insta::assert_snapshot!("secrets", refused(cases));
 }
 
+/// `check` itself asserts that `hunter2` is not shown.
+#[test]
+fn i43_no_part_of_a_password_is_shown_whatever_its_field_is_called() {
+    let passwords = [
+        "hunter2",
+        "a,hunter2",
+        "a, hunter2: b",
+        "a, b: hunter2",
+        "a, b: c, hunter2: d",
+        "a: hunter2",
+        "{hunter2}",
+        "{a}hunter2",
+        "[hunter2]",
+        "&hunter2",
+        "*hunter2",
+        "!hunter2",
+        "@hunter2",
+        "\"hunter2",
+    ];
+    for name in ["password: ", "pw: ", "pw:", "pw=", "x-pw: "] {
+        for password in passwords {
+            // The error in `keep_alive` shows the line, also if YAML accepts the password.
+            let fields = format!("url: mqtt://h, client_id: up, keep_alive: 5, {name}{password}");
+            for session in ["spare", "no name"] {
+                let line = format!("  {session}: {{ {fields} }}\nroutes:");
+                let (said, satisfied) = check(with("routes:", &line).as_bytes());
+                assert!(!satisfied, "{line}\n{said}");
+            }
+        }
+    }
+}
+
+#[test]
+fn an_unknown_field_is_named_and_only_the_values_of_known_fields_are_shown() {
+    let line = "  spare: { url: mqtt://h, client_id: up, pw: hunter2 }\nroutes:";
+    let (said, _) = check(with("routes:", line).as_bytes());
+    let shown = "spare: { url: mqtt://h, client_id: up, pw: ••••••• }";
+    assert!(said.contains("unknown field `pw`"), "{said}");
+    assert!(said.contains(shown), "{said}");
+}
+
 #[cfg(feature = "http")]
 #[test]
 fn a_wrong_session_in_a_binding_is_one_error() {

@@ -11,7 +11,6 @@ use super::{ConfigErrors, Report};
 use crate::file;
 use crate::file::ReadFileError;
 use crate::parse_error::ParseError;
-use crate::secret_names::names_a_secret;
 
 /// The largest file that is read. A configuration with a thousand routes is much smaller.
 const MAX_BYTES: u64 = 1024 * 1024;
@@ -99,7 +98,7 @@ impl SourceFile {
                 let valid = error.utf8_error().valid_up_to();
                 let text = String::from_utf8_lossy(error.as_bytes()).into_owned();
                 // Up to this byte, the lossy text is the same as the original text.
-                let source = Self::new(name, text).masking_words();
+                let source = Self::new(name, text).masking_values();
                 return Err(ConfigErrors(Report::single(
                     source,
                     valid..valid,
@@ -161,22 +160,13 @@ impl SourceFile {
         hidden.any(|hidden| hidden.start < range.end && range.start < hidden.end)
     }
 
-    /// Hides everything that may be a secret in a text that cannot be parsed. These are the rest of
-    /// a line after a word such as `password`, after a URL with a user name or a query, and the
-    /// lines below it that have no name of their own.
-    pub(crate) fn masking_words(mut self) -> Self {
-        let (mut at, mut below) = (0, false);
+    /// Hides all but the indentation and the first key of each line. In a text that cannot be parsed, no value is
+    /// known to be harmless.
+    pub(crate) fn masking_values(mut self) -> Self {
+        let mut at = 0;
         for line in self.text.split_inclusive('\n') {
-            let end = at + line.trim_end().len();
-            let announced = secret_in(line);
-            let names = line.trim_start().split([' ', '\n', '\r']).next();
-            let is_named = names.is_some_and(|name| name.ends_with(':'));
-            if let Some(from) = announced {
-                self.secret.push(at + from..end);
-            } else if below && !is_named {
-                self.secret.push(at..end);
-            }
-            below = announced.is_some() || (below && !is_named);
+            let shown = line.len() - after_first_key(line).len();
+            self.secret.push(at + shown..at + line.len());
             at += line.len();
         }
         self
@@ -201,9 +191,16 @@ impl SourceFile {
         let line = rest.lines().next().unwrap_or_default();
         let comment = [" #", "\t#"].iter().filter_map(|it| line.find(it)).min();
         let comment = comment.map_or(line.len(), |at| at + 2);
+        let mut is_secret = vec![false; line.len()];
+        for secret in &self.secret {
+            let end = secret.end.saturating_sub(start).min(line.len());
+            if let Some(part) = is_secret.get_mut(secret.start.saturating_sub(start)..end) {
+                part.fill(true);
+            }
+        }
         line.char_indices()
             .map(|(offset, c)| {
-                if offset >= comment || self.secret.iter().any(|s| s.contains(&(start + offset))) {
+                if offset >= comment || is_secret.get(offset) == Some(&true) {
                     '•'
                 } else if is_unsafe(c) {
                     if c == '\t' { '→' } else { '·' }
@@ -222,45 +219,13 @@ impl SourceFile {
     }
 }
 
-/// Returns where a possible secret begins in a line.
-fn secret_in(line: &str) -> Option<usize> {
-    const WORDS: [&str; 8] = [
-        "pass", "pwd", "secret", "token", "header", "authoriz", "cookie", "-key",
-    ];
-    let lower = line.to_ascii_lowercase();
-    let url = lower.find("://").filter(|at| {
-        let rest = lower.get(*at..);
-        rest.is_some_and(|rest| rest.contains(['@', '?']))
-    });
-    let word = WORDS.iter().filter_map(|word| {
-        let found = lower.find(word)?;
-        let before = lower.get(..found)?;
-        let start = before
-            .rfind([' ', '{', ',', '"', '\''])
-            .map_or(0, |at| at + 1);
-        // After the name, or the whole value if the value contains the word.
-        let rest = lower.get(start..)?;
-        let name = rest
-            .find([':', ' ', ','])
-            .filter(|at| rest[*at..].starts_with(':'));
-        Some(name.map_or(start, |colon| start + colon + 1))
-    });
-    // The name may be misspelt.
-    let named = lower.match_indices(':').find_map(|(colon, _)| {
-        let mut words = lower
-            .get(..colon)?
-            .rsplit(|c: char| !c.is_alphanumeric() && c != '_');
-        names_a_secret(words.next()?).then_some(colon + 1)
-    });
-    // A text with an anchor may be used as a password elsewhere.
-    let anchor = lower.find(" &").and_then(|at| {
-        let name = lower.get(at + 2..)?;
-        let end = name.find([' ', '\r', '\n']).unwrap_or(name.len());
-        let is_text = !name.get(end..)?.trim_start().starts_with(['[', '{']);
-        is_text.then_some(at + 2 + end)
-    });
-    word.chain(named)
-        .chain(url.map(|at| at + 3))
-        .chain(anchor)
-        .min()
+/// The rest of a line behind its indentation, and behind `name: ` if it begins with that.
+fn after_first_key(line: &str) -> &str {
+    let text = line.trim_start_matches([' ', '\t']);
+    let text = text.strip_prefix("- ").unwrap_or(text);
+    let is_of_name = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
+    match text.trim_start_matches(is_of_name).strip_prefix(':') {
+        Some(value) => value.trim_start_matches(' '),
+        None => text,
+    }
 }
