@@ -2,7 +2,7 @@
 # image.sh IMAGE
 # Loads the image into a store of its own, and runs it. Ends with status 77 where that is not possible.
 set -euo pipefail
-if ! command -v podman runc >/dev/null; then
+if ! hash podman runc 2>/dev/null; then
     echo "skipped: podman or runc is not installed"
     exit 77
 fi
