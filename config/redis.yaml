@@ -14,7 +14,7 @@ sessions:
     #   master: mymaster
     #   username: plant-7
     #   password_file: /run/secrets/sentinel    # or password
-    # min_replicas: 0
+    # min_replicas: 1
     # proxy: { url: "http://proxy.example.com:3128" }
     # payload_field: payload
     # group: plant-7.redis

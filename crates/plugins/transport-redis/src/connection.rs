@@ -40,7 +40,7 @@ impl RedisConnection {
         Ok(Self {
             settings: settings.clone(),
             address: address.clone(),
-            replicas: AtomicUsize::new(settings.options.min_replicas),
+            replicas: AtomicUsize::new(settings.options.min_replicas.unwrap_or(0)),
             socket: RedisSocket::new(stream).await?,
             activity,
             is_sending: AtomicBool::new(false),

@@ -14,6 +14,7 @@ mod gaps;
 mod primary;
 mod pubsub;
 mod receiver;
+mod replicas;
 mod sender;
 mod sentinel;
 mod socket;
@@ -68,9 +69,10 @@ pub struct RedisOptions {
     /// The URLs are those of Sentinels, which know the current primary.
     sentinel: Option<SentinelSettings>,
     /// A message is delivered only when at least this many replicas have it; with `sentinel`, the
-    /// bridge also waits for all other replicas that are up.
-    #[schemars(range(min = 0, max = 100), extend("default" = 0))]
-    min_replicas: usize,
+    /// bridge also waits for all other replicas that are up; if left out, it waits for one replica
+    /// while the server has one.
+    #[schemars(range(min = 0, max = 100))]
+    min_replicas: Option<usize>,
     /// The field of an entry that contains the payload; an entry without it becomes a JSON object of
     /// its fields.
     #[schemars(length(min = 1), extend("default" = "payload"))]
@@ -155,7 +157,7 @@ impl Transport for Redis {
 
     fn advice(&self, _: Roles) -> Option<&'static str> {
         Some(
-            "by default, Redis loses its latest entries in a crash: set `appendonly yes` and `appendfsync always`; if it has replicas, use `sentinel` or `min_replicas`",
+            "by default, Redis loses its latest entries in a crash: set `appendonly yes` and `appendfsync always`; if it has replicas, allow `+info +wait`",
         )
     }
 

@@ -14,13 +14,17 @@ use bridge_transport_kit::{BatchSlot, LinkFault, Sender};
 use parking_lot::{Mutex, MutexGuard};
 use redis::{Cmd, Value, cmd};
 use tokio::sync::oneshot;
+use tokio::time::Instant;
 
 use crate::connection::{CLUSTER_NODE, RedisConnection};
+use crate::replicas::has_running_replica;
 use crate::socket::{describe, unexpected};
 use crate::{RedisSettings, entry};
 
 /// The time between two pings, which find a lost connection while no message is sent.
 const PING: Duration = Duration::from_secs(2);
+/// The time between two questions to a server that has no replica so far.
+const REPLICA_INTERVAL: Duration = Duration::from_secs(10);
 /// No setting of Redis limits the size of a value below this.
 const SMALLEST_LIMIT: u64 = 1 << 20;
 /// Calls share a transaction up to this size. Redis serves no other client while it runs. With the
@@ -34,6 +38,8 @@ pub(crate) struct RedisSender {
     /// have together. It begins at zero after each fault, for a narrow line or an almost full server.
     turn: tokio::sync::Mutex<u64>,
     has_written: AtomicBool,
+    /// When the server was last asked for a replica; `None` if it is not to be asked.
+    asked_for_replica: Mutex<Option<Instant>>,
 }
 
 struct WaitingCall {
@@ -55,29 +61,61 @@ impl RedisSender {
         if let Some((wait, needed)) = wait_for_replicas(&redis, limit) {
             confirmed(&redis.call(&wait).await?, needed)?;
         }
-        Ok(Self {
+        let sender = Self {
             redis,
             waiting: Mutex::default(),
             turn: tokio::sync::Mutex::default(),
             has_written: AtomicBool::new(false),
-        })
+            asked_for_replica: Mutex::default(),
+        };
+        sender.look_for_replica().await?;
+        Ok(sender)
     }
 
-    /// A command that says at once how many replicas have the latest entry of this connection. The
-    /// Sentinels learn of a new replica up to ten seconds late, and meanwhile it could confirm entries
-    /// in the place of a promoted one. Before the first entry, a replica that hangs would count too.
+    /// Asks the server for a replica, unless the file says for how many to wait (I43). A server that
+    /// refuses one of the two commands is not asked again on this connection.
+    async fn look_for_replica(&self) -> Result<(), LinkFault> {
+        let options = &self.redis.settings.options;
+        if options.sentinel.is_some() || options.min_replicas.is_some() {
+            return Ok(());
+        }
+        let commands = vec![replication_info(), count_confirmations()];
+        let replies = self.redis.call_all(commands, 0).await?;
+        if let [info @ Value::BulkString(_), Value::Int(_)] = replies.as_slice() {
+            self.note_replicas(info);
+            *self.asked_for_replica.lock() = Some(Instant::now());
+        }
+        Ok(())
+    }
+
+    /// A command that finds new replicas, if one is due.
     fn count_replicas(&self) -> Option<Cmd> {
-        let has_sentinel = self.redis.settings.options.sentinel.is_some();
-        (has_sentinel && self.has_written.load(Ordering::Relaxed))
-            .then(|| cmd("WAIT").arg((0_u8, 1_u8)).clone())
+        if self.redis.settings.options.sentinel.is_some() {
+            // The Sentinels learn of a new replica up to ten seconds late, and meanwhile it could confirm
+            // entries in the place of a promoted one. Before the first entry, a replica that hangs would
+            // count too.
+            let has_written = self.has_written.load(Ordering::Relaxed);
+            return has_written.then(count_confirmations);
+        }
+        let mut asked = self.asked_for_replica.lock();
+        let is_due = asked.is_some_and(|at| at.elapsed() >= REPLICA_INTERVAL);
+        if !is_due || self.redis.replicas.load(Ordering::Relaxed) > 0 {
+            return None;
+        }
+        *asked = Some(Instant::now());
+        Some(replication_info())
     }
 
     /// Takes the reply to [`Self::count_replicas`].
     fn note_replicas(&self, reply: &Value) {
-        if let Value::Int(count) = reply {
-            let count = usize::try_from(*count).unwrap_or_default();
-            self.redis.replicas.fetch_max(count, Ordering::Relaxed);
-        }
+        let count = match reply {
+            Value::Int(count) => usize::try_from(*count).unwrap_or_default(),
+            Value::BulkString(info) => {
+                usize::from(has_running_replica(&String::from_utf8_lossy(info)))
+            }
+            _ => 0,
+        };
+        self.redis.replicas.fetch_max(count, Ordering::Relaxed);
     }
 
     fn waiting(&self) -> MutexGuard<'_, VecDeque<WaitingCall>> {
@@ -146,7 +184,7 @@ impl RedisSender {
                 .min(waiting.len());
             waiting.drain(..count).collect()
         };
-        let began = tokio::time::Instant::now();
+        let began = Instant::now();
         let mut entries: Vec<_> = calls
             .iter_mut()
             .flat_map(|call| &mut call.entries)
@@ -313,6 +351,15 @@ fn recall_later<'a>(entries: impl Iterator<Item = &'a mut PreparedEntry>) {
             _ => {}
         }
     }
+}
+
+fn replication_info() -> Cmd {
+    cmd("INFO").arg("replication").clone()
+}
+
+/// A command that says at once how many replicas have the latest entry of its connection.
+fn count_confirmations() -> Cmd {
+    cmd("WAIT").arg((0_u8, 1_u8)).clone()
 }
 
 /// The command `WAIT` and its number of replicas; `None` if no replica is needed.

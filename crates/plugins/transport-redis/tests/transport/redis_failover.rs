@@ -128,6 +128,49 @@ async fn nothing_is_delivered_or_repeated_while_a_replica_is_missing() {
     site.until(|ledger| ledger.delivered == 2).await;
 }
 
+/// A primary, and a replica that has confirmed a change.
+async fn replicated() -> (RedisServer, RedisServer) {
+    let primary = RedisServer::start().await;
+    let replica = primary.replica().await;
+    assert_eq!(primary.call("SET change 1\nWAIT 1 0").await, 1);
+    (primary, replica)
+}
+
+#[tokio::test]
+async fn i43_by_default_an_entry_is_delivered_only_when_a_running_replica_has_it() {
+    let (primary, mut replica) = replicated().await;
+    let session = format!("url: '{}', answer_timeout: 4s", primary.destination().0);
+    let site = ConformanceSetup::sending(executable(), &session, "max_attempts: 1").await;
+    site.publish(numbers(0..1)).await;
+    site.until(|ledger| ledger.delivered == 1).await;
+    assert_eq!(replica.arrivals().await[0].payload, "0");
+    replica.set_halted(true);
+    site.publish(numbers(1..2)).await;
+    logs(&site, "only 0 of 1 replicas").await;
+    // A replica that is gone does not stop the delivery.
+    replica.kill().await;
+    site.until(|ledger| ledger.delivered == 2 && ledger.dead_letters == 0)
+        .await;
+}
+
+#[tokio::test]
+async fn a_forbidden_command_or_min_replicas_of_zero_waits_for_no_replica() {
+    for (rights, setting) in [("-wait", ""), ("-info", ""), ("", ", min_replicas: 0")] {
+        let (primary, replica) = replicated().await;
+        let user = format!("ACL SETUSER me on >pw ~* +@all {rights}");
+        assert_eq!(primary.call(user.trim_end()).await, "OK");
+        let url = primary.destination().0;
+        let session = format!("url: '{url}', username: me, password: pw{setting}");
+        let site = ConformanceSetup::sending(executable(), &session, "max_attempts: 1").await;
+        site.publish(numbers(0..1)).await;
+        site.until(|ledger| ledger.delivered == 1).await;
+        replica.set_halted(true);
+        site.publish(numbers(1..2)).await;
+        site.until(|ledger| ledger.delivered == 2).await;
+        assert_eq!(primary.call("XLEN numbers").await, 2, "{rights}{setting}");
+    }
+}
+
 #[tokio::test]
 async fn entries_that_redis_trims_unread_are_counted_once() {
     let mut redis = RedisServer::start().await;

@@ -33,6 +33,11 @@ pub(super) const BREAKS: &[Break] = &[
     },
     Break {
         error: None,
+        gain: "a failover of Redis without Sentinel keeps the delivered entries",
+        step: "write `min_replicas: 0`",
+    },
+    Break {
+        error: None,
         gain: "no payload and no password reaches the log, the monitor or the events",
         step: "read such texts with `status`",
     },
