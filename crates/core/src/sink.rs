@@ -354,9 +354,14 @@ const ALWAYS_FORWARDED: [&str; 12] = [
 impl Envelope {
     /// Removes the user properties that the binding does not [forward](Self::forward_headers).
     pub fn remove_unlisted(&self, properties: &mut crate::UserProperties) {
-        let Some(listed) = &self.forward_headers else {
-            return;
-        };
+        if let Some(listed) = &self.forward_headers {
+            Self::keep_listed(listed, properties);
+        }
+    }
+
+    /// Keeps the user properties that match a name in `listed`, and those that the bridge itself works with.
+    /// A `*` at the end of a name stands for any text.
+    pub fn keep_listed(listed: &[String], properties: &mut crate::UserProperties) {
         let matches = |pattern: &str, name: &str| match pattern.strip_suffix('*') {
             Some(start) => {
                 (name.get(..start.len())).is_some_and(|it| it.eq_ignore_ascii_case(start))

@@ -70,6 +70,12 @@ pub trait Source: Send + Sync + fmt::Debug {
         true
     }
 
+    /// Whether senders put logins into headers of any name. Then the bridge keeps only the headers that
+    /// the routes of this source name (I43).
+    fn headers_carry_logins(&self) -> bool {
+        false
+    }
+
     /// Begins an orderly stop. Some sources lose unacknowledged messages when their session ends.
     /// Such a source ends its subscriptions now, and the caller must still take and settle the
     /// messages that it has already received: see [`UnsettledMessages`].

@@ -163,7 +163,8 @@ pub enum StepArrivalKind {
 pub struct StepInput<'a> {
     /// The topic at the source.
     pub topic: &'a Topic,
-    /// The headers; in MQTT 5, the user properties.
+    /// The headers; in MQTT 5, the user properties. Of an HTTP request, only those that the routes of its
+    /// source name.
     pub headers: &'a UserProperties,
     /// When the bridge received the message.
     pub received: ArrivalTime,

@@ -227,6 +227,14 @@ impl Template {
         self.fields().any(TemplateField::reads_message)
     }
 
+    /// The names of the headers that the template reads.
+    pub fn header_names(&self) -> impl Iterator<Item = &str> {
+        self.fields().filter_map(|field| match field {
+            TemplateField::Header(name) => Some(name.as_str()),
+            _ => None,
+        })
+    }
+
     /// Whether the result for `stored` has its time of arrival.
     pub fn shows_arrival(&self, stored: &StoredMessage) -> bool {
         self.fields().any(|field| match field {

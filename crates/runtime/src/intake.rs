@@ -2,6 +2,7 @@
 //! route that takes them.
 
 mod bundles;
+mod named_headers;
 mod retained_order;
 mod route_table;
 mod steps;
@@ -396,11 +397,14 @@ impl Intake {
     fn route(
         &self,
         routes: &RouteTable,
-        delivery: Delivery,
+        mut delivery: Delivery,
         mut share: OwnedSemaphorePermit,
         bundle: &mut Option<OpenBundle>,
         state: &mut IntakeState,
     ) {
+        if bundle.is_none() && self.source.headers_carry_logins() {
+            routes.remove_unnamed_headers(&mut delivery.message);
+        }
         let topic = &delivery.message.topic;
         let mut bindings = routes.bindings_for(bundle.as_ref().map_or(topic, |it| &it.topic));
         let is_unpacked = bundle.is_some();

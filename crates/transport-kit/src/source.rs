@@ -33,6 +33,7 @@ pub struct ReceiverSource {
     delay: Arc<ReconnectDelay>,
     ended: CancellationToken,
     task: AbortOnDropHandle<()>,
+    headers_carry_logins: bool,
 }
 
 impl ReceiverSource {
@@ -73,6 +74,7 @@ impl ReceiverSource {
             delay,
             ended,
             task,
+            headers_carry_logins: Transport::headers_carry_logins(transport),
         })
     }
 
@@ -166,6 +168,10 @@ impl Source for ReceiverSource {
 
     fn marks_redeliveries(&self) -> bool {
         !self.inbox.state().has_unmarked_redeliveries
+    }
+
+    fn headers_carry_logins(&self) -> bool {
+        self.headers_carry_logins
     }
 
     fn connection(&self) -> &dyn SourceConnection {

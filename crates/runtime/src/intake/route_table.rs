@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, FilterTrie, Message, Name, RecordSequence, RetainedKey, RetainedRecords,
+    BindingKey, Envelope, FilterTrie, Message, Name, RecordSequence, RetainedKey, RetainedRecords,
     RetainedReplay, SourceExchange, StepArrivalKind, StoredMessage, Timestamp, Topic, TopicFilter,
 };
 use bridge_trail::{ReceiveKind, TrailKey};
 
+use super::named_headers;
 use crate::delivery::binding::RunningBinding;
 use crate::delivery::binding::in_one_order;
 use crate::steps::{BindingSteps, EmittedResult, RouteState, RouteSteps};
@@ -56,6 +57,8 @@ pub(super) struct RouteTable {
     /// The `trail_key` for messages that no route takes. They probably have their key in the same
     /// field as the other messages of the session.
     pub(super) trail_key: Option<TrailKey>,
+    /// The headers that the routes name, in the form of `forward_headers`.
+    header_names: Vec<String>,
 }
 
 impl RouteTable {
@@ -95,6 +98,9 @@ impl RouteTable {
         let retains_always = all().any(RouteSpec::retains_always);
         let has_steps = all().any(RouteSpec::has_steps);
         let trail_key = all().find_map(|route| route.trail_key.clone());
+        let mut header_names: Vec<_> = all().flat_map(named_headers::of_route).collect();
+        header_names.sort_unstable();
+        header_names.dedup();
         let mut own = all().filter(|route| route.source == *session);
         let id = own.find_map(|route| route.source_id.as_ref());
         let is_archived = all().any(|route| route.archive != ArchivePolicy::Off);
@@ -136,7 +142,13 @@ impl RouteTable {
             retains_always,
             has_steps,
             trail_key,
+            header_names,
         }
+    }
+
+    /// Removes the headers that no route names, and that the bridge itself does not work with.
+    pub(super) fn remove_unnamed_headers(&self, message: &mut Message) {
+        Envelope::keep_listed(&self.header_names, &mut message.properties.user_properties);
     }
 
     /// The routes that subscribe with the session.

@@ -395,3 +395,30 @@ async fn i43_only_the_listed_headers_of_a_request_reach_subscribers() {
         assert_eq!(properties.contains("push"), message.topic == "listed");
     }
 }
+
+#[tokio::test]
+async fn i43_a_dead_letter_has_only_the_headers_that_its_route_names() {
+    let port = PortLease::take();
+    let session = format!("url: 'http://127.0.0.1:{}'", port.port());
+    let route = "from: { session: other, topics: ['#'] }, trail_key: X-Order, \
+        steps: [{ filter: '$headers[\"x-step\"] != null' }], bindings: { out: { session: mqtt, \
+        topic: '{header[x-topic]}/{header[x-absent]}', forward_headers: [X-List*] } }";
+    let site = ConformanceSetup::start(executable(), &session, route).await;
+    site.subscribed().await;
+    let headers = [
+        ("X-Auth-Token", "top-secret"),
+        ("X-Order", "for-the-trail"),
+        ("X-Step", "for-the-step"),
+        ("X-Topic", "for-the-topic"),
+        ("X-Listed", "for-the-destination"),
+    ];
+    let answer = http::request(port.port(), "POST", "/t?key=top-secret", &headers, "1").await;
+    assert_eq!(answer.unwrap().status, 202);
+    site.until(|ledger| ledger.dead_letters == 1).await;
+    let (succeeded, letters) = command(&site, "dead-letters export").await;
+    assert!(succeeded, "{letters}");
+    for (name, value) in headers {
+        let is_named = name != "X-Auth-Token";
+        assert_eq!(letters.contains(value), is_named, "{name}: {letters}");
+    }
+}

@@ -38,6 +38,11 @@ pub(super) const BREAKS: &[Break] = &[
     },
     Break {
         error: None,
+        gain: "the token of an HTTP sender is not stored",
+        step: "name it in `trail_key` or `forward_headers`",
+    },
+    Break {
+        error: None,
         gain: "no payload and no password reaches the log, the monitor or the events",
         step: "read such texts with `status`",
     },
