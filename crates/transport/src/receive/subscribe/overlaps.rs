@@ -18,7 +18,7 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::num::NonZeroU32;
 
-use bridge_core::{FilterTrie, Message, QoS, Subscription, Topic, TopicFilter};
+use bridge_core::{FilterTrie, Message, Properties, QoS, Subscription, Topic, TopicFilter};
 
 use crate::receive::values::fetched::FIRST_FETCH_IDENTIFIER;
 
@@ -65,6 +65,7 @@ struct CopyEvidence {
 #[derive(Debug)]
 struct ReceivedCopies {
     digest: blake3::Hash,
+    properties: Properties,
     identifiers: Vec<u32>,
     /// Whether the first copy was redundant by its identifier.
     was_redundant: bool,
@@ -237,6 +238,7 @@ impl CopyEvidence {
         let copy = identifier.map(|identifier| (identifier, digest(message)));
         if let Some(((identifier, digest), latest)) = copy.zip(self.latest.as_mut())
             && latest.digest == digest
+            && latest.properties == lasting_properties(message)
             && !latest.identifiers.contains(&identifier)
             && (latest.was_redundant || is_redundant)
         {
@@ -259,6 +261,7 @@ impl CopyEvidence {
         let is_first = !std::mem::replace(&mut self.is_past_first, true);
         self.latest = copy.map(|(identifier, digest)| ReceivedCopies {
             digest,
+            properties: lasting_properties(message),
             identifiers: vec![identifier],
             was_redundant: is_redundant,
             // A SUBSCRIBE brings the retained messages of only one filter.
@@ -286,6 +289,14 @@ fn digest(message: &Message) -> blake3::Hash {
     hasher.update(message.topic.as_str().as_bytes());
     hasher.update(&[0, message.retain.into()]);
     hasher.update(&message.payload).finalize()
+}
+
+/// The properties that all copies of a message have. A broker changes only the expiry (MQTT 5 §3.3.2.3).
+fn lasting_properties(message: &Message) -> Properties {
+    Properties {
+        message_expiry: None,
+        ..message.properties.clone()
+    }
 }
 
 /// Whether `first` gets each message that matches both subscriptions and that `second` gets.
@@ -496,6 +507,19 @@ mod tests {
                 let taken = order.iter().filter(is_taken).count();
                 assert_eq!(taken, 1, "message {number} of {order:?}");
             }
+        }
+    }
+
+    #[test]
+    fn i36_a_message_with_other_properties_is_no_copy_unless_only_its_expiry_differs() {
+        let mut changed = [(); 3].map(|()| message(QoS::AtLeastOnce));
+        changed[0].properties.correlation_data = Some("request-2".into());
+        changed[1].properties.user_properties.push("number", "2");
+        changed[2].properties.message_expiry = Some(59);
+        for (second, is_copy) in changed.iter().zip([false, false, true]) {
+            let (mut overlaps, identifiers) = three_subscriptions();
+            assert!(!overlaps.is_copy(&message(QoS::AtLeastOnce), &[identifiers[0]]));
+            assert_eq!(overlaps.is_copy(second, &[identifiers[1]]), is_copy);
         }
     }
 
