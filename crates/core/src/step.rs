@@ -65,6 +65,7 @@ pub trait Step: Send + Sync + fmt::Debug {
 
     /// Whether it may correct a result, by emitting another one with the same time. The results of such a step
     /// are sent only when its state is on disk, so that a crash takes back nothing that a destination has got.
+    /// Other results wait for the disk too, but for at most a second, and not while it fails.
     fn revises_results(&self) -> bool {
         false
     }

@@ -244,6 +244,7 @@ impl Intake {
             () = self.run_timers(), if !self.is_substitute => {}
         }
         self.store.resources().delay_puts(&self.session, None);
+        unless(stop.deadline_passed.cancelled(), self.send_urgent_results()).await;
         self.session
     }
 

@@ -26,9 +26,9 @@ use bridge_trail::{DropPolicy, MessageOutcome};
 use tracing::error;
 
 use self::device_faults::DeviceFaults;
-pub(crate) use self::durable::EmittedResult;
 pub(crate) use self::durable::RouteState;
 use self::durable::{Emission, StateTransaction};
+pub(crate) use self::durable::{EmittedResult, MAX_WRITE_WAIT};
 pub(crate) use self::state::{PendingMessage, StateAccess, StepMemory};
 pub use self::trial::{ResendTrial, StepFailure, StepResult, StepTrial};
 pub(crate) use self::writer::StateWriter;
@@ -345,12 +345,13 @@ impl RouteSteps {
         })?;
         // An alarm behind an `aggregate` has to see the last windows before it ends.
         let binding = step.binding.and_then(|at| spec.bindings.get(at));
-        let reaches_step = |owner: Option<&BindingKey>| {
-            owner.map_or(is_drained, |queue| {
+        let reaches_step = |result: &EmittedResult| {
+            let is_on_its_way = result.queue.as_ref().map_or(is_drained, |queue| {
                 binding.is_some_and(|it| it.queue_key == *queue)
-            })
+            });
+            is_on_its_way && result.stored.emitted_by() != Some(step.stable_id)
         };
-        if !step.spec.step.revises_results() && state.has_postponed(spec, reaches_step) {
+        if state.has_postponed(spec, reaches_step) {
             return None;
         }
         state.changed.notify_one();
@@ -400,7 +401,7 @@ impl RouteSteps {
         let binding = step.binding.and_then(|at| self.spec.bindings.get(at));
         let queue = binding.map(|it| it.queue_key.clone());
         EmittedResult {
-            waits_for_write: step.spec.step.revises_results(),
+            is_urgent: !step.spec.step.revises_results(),
             ..EmittedResult::new((state, queue, step.stable_id), result, origin)
         }
     }

@@ -128,23 +128,13 @@ impl Intake {
             self.dispatch_unsent(routes, state, debt);
         }
         let emitted = self.dispatch_through_steps(routes, arrival, bindings, source, debt);
-        self.dispatch_results(routes, emitted, debt);
+        self.postpone_results(emitted);
     }
 
-    /// Sends new results through the later steps. Hold the `state_lock`.
-    pub(super) fn dispatch_results(
-        &self,
-        routes: &RouteTable,
-        results: Vec<EmittedResult>,
-        debt: &mut StepDebt,
-    ) {
+    /// Keeps new results until their state is written. Hold the `state_lock`.
+    pub(super) fn postpone_results(&self, results: Vec<EmittedResult>) {
         for result in results {
-            if result.waits_for_write {
-                result.state.postpone(&result);
-            } else {
-                let receipt = result.state.keep(&result);
-                self.dispatch_result(routes, (result, receipt), StepArrivalKind::First, debt);
-            }
+            result.state.postpone(&result, self.clock.monotonic());
         }
     }
 
@@ -188,7 +178,7 @@ impl Intake {
         };
         let emitted =
             self.dispatch_through_steps(routes, arrival, &bindings, (receipt, share), debt);
-        self.dispatch_results(routes, emitted, debt);
+        self.postpone_results(emitted);
     }
 
     /// Runs the steps, and gives each binding its messages. Returns the emitted results.

@@ -7,17 +7,17 @@
 use std::time::Duration;
 
 use bridge_core::{SourceState, SourceWindow, Timestamp};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::Intake;
 use super::steps::StepDebt;
-use crate::steps::RouteSteps;
+use crate::steps::{MAX_WRITE_WAIT, RouteSteps};
 
 /// The resolution of the timers.
 const TICK: Duration = Duration::from_millis(100);
 /// A message that is unacknowledged for longer, or a later answer to a ping, is a sign of a delay.
 const LATE_AFTER: Duration = Duration::from_secs(1);
-/// This many timers run before the intake waits for the memory of their results.
+/// This many timers run before other tasks get their turn.
 const TIMERS_AT_ONCE: usize = 128;
 /// The longest pause after a slow answer of the source.
 const MAX_PAUSE: Duration = Duration::from_secs(5);
@@ -25,7 +25,6 @@ const MAX_PAUSE: Duration = Duration::from_secs(5);
 impl Intake {
     /// Never returns.
     pub(super) async fn run_timers(&self) {
-        let mut debt = StepDebt::default();
         loop {
             if self.router.routes().states().next().is_none() {
                 self.router.replaced_for_timers.notified().await;
@@ -34,14 +33,14 @@ impl Intake {
             // the source.
             tokio::select! {
                 biased;
-                () = self.count_time(&mut debt) => {}
+                () = self.count_time() => {}
                 () = self.send_last_results() => {}
             }
         }
     }
 
     /// Never returns.
-    async fn count_time(&self, debt: &mut StepDebt) {
+    async fn count_time(&self) {
         // The time that the timers have counted since the connection was last known to work.
         let (mut unproven, mut received) = (Duration::ZERO, self.metrics.received.get());
         let mut next_look = Duration::ZERO;
@@ -61,8 +60,7 @@ impl Intake {
             }
             unproven += passed;
             if self.advance_timers(passed) && now >= next_look {
-                self.run_when_caught_up(std::mem::take(&mut unproven), debt)
-                    .await;
+                self.run_when_caught_up(std::mem::take(&mut unproven)).await;
                 // Under load, asking the source takes long and may slow it down.
                 let took = self.clock.monotonic().saturating_sub(now);
                 next_look = now + took + (4 * took).min(MAX_PAUSE);
@@ -77,15 +75,25 @@ impl Intake {
             sleep(TICK).await;
             self.send_unsent_results(&mut debt);
             self.pay(&mut debt).await;
-            while self.end_retired_steps(&mut debt) {
-                self.pay(&mut debt).await;
+            while self.end_retired_steps() {
                 tokio::task::yield_now().await;
             }
         }
     }
 
+    /// Sends the alarms that still wait for their write when the intake ends. Otherwise they would wait for the
+    /// next start.
+    pub(super) async fn send_urgent_results(&self) {
+        let deadline = Instant::now() + MAX_WRITE_WAIT + 2 * TICK;
+        let has_urgent = || self.router.routes().states().any(|it| it.has_urgent());
+        while has_urgent() && Instant::now() < deadline {
+            self.send_unsent_results(&mut StepDebt::default());
+            sleep(TICK).await;
+        }
+    }
+
     /// Runs the timers that have expired, as soon as the source has been read up to now.
-    async fn run_when_caught_up(&self, unproven: Duration, debt: &mut StepDebt) {
+    async fn run_when_caught_up(&self, unproven: Duration) {
         let (asked, received) = (self.clock.monotonic(), self.metrics.received.get());
         let mut is_caught_up = self.source.connection().caught_up().await;
         let took = self.clock.monotonic().saturating_sub(asked);
@@ -105,22 +113,21 @@ impl Intake {
             return;
         }
         while !self.is_held_up() && self.advance_timers(Duration::ZERO) {
-            self.run_expired_timers(debt);
-            self.pay(debt).await;
+            self.run_expired_timers();
             tokio::task::yield_now().await;
         }
         self.advance_timers(took.min(LATE_AFTER));
     }
 
     /// Ends some keys of the steps that get no more messages. Returns whether there were any.
-    fn end_retired_steps(&self, debt: &mut StepDebt) -> bool {
+    fn end_retired_steps(&self) -> bool {
         let (routes, now) = (self.router.routes(), self.ordered_now());
         let _lock = self.memory.steps.state_lock.lock();
         let mut all = routes.with_ends();
         let emitted =
             all.find_map(|(steps, is_drained)| steps.end_keys(is_drained, TIMERS_AT_ONCE, now));
         emitted
-            .map(|emitted| self.dispatch_results(&routes, emitted, debt))
+            .map(|emitted| self.postpone_results(emitted))
             .is_some()
     }
 
@@ -132,9 +139,10 @@ impl Intake {
     fn send_unsent_results(&self, debt: &mut StepDebt) {
         let routes = self.router.routes();
         let _lock = self.memory.steps.state_lock.lock();
-        routes
-            .states()
-            .for_each(|state| self.dispatch_unsent(&routes, state, debt));
+        for state in routes.states() {
+            state.release_overdue(self.clock.monotonic());
+            self.dispatch_unsent(&routes, state, debt);
+        }
     }
 
     /// Whether the state cannot be written, or the source may have messages that it cannot deliver because earlier
@@ -185,7 +193,7 @@ impl Intake {
                 .any(|(filter, _)| steps.spec.overlaps(filter))
     }
 
-    fn run_expired_timers(&self, debt: &mut StepDebt) {
+    fn run_expired_timers(&self) {
         let (routes, now) = (self.router.routes(), self.ordered_now());
         let _lock = self.memory.steps.state_lock.lock();
         for steps in routes.with_timers() {
@@ -194,7 +202,7 @@ impl Intake {
             let until = clock.unwrap_or_default().saturating_sub(TICK);
             let expired = std::iter::from_fn(|| steps.run_timer(until, now));
             for emitted in expired.take(TIMERS_AT_ONCE) {
-                self.dispatch_results(&routes, emitted, debt);
+                self.postpone_results(emitted);
             }
         }
     }

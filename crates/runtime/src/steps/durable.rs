@@ -32,6 +32,8 @@ const RESULT: &[u8] = b"\0";
 const POSTPONED: &[u8] = b"p";
 /// The length of the key of a result without [`POSTPONED`].
 const RESULT_KEY_BYTES: usize = RESULT.len() + size_of::<u64>();
+/// How long an urgent result waits for the write of its state.
+pub(crate) const MAX_WRITE_WAIT: Duration = Duration::from_secs(1);
 
 /// The memory that the durable state of all routes shares (I34).
 #[derive(Debug, Clone)]
@@ -86,6 +88,8 @@ struct ResultLedger {
     next_number: u64,
     /// The postponed results that are in no write yet.
     postponed: Vec<TableKey>,
+    /// The urgent results that no binding has got yet, each with the monotonic time of its emission.
+    urgent: BTreeMap<TableKey, Duration>,
     /// The results that are due, and that no binding has: they were postponed, loaded, or left.
     unsent: BTreeSet<TableKey>,
 }
@@ -175,6 +179,7 @@ impl RouteState {
             .cloned()
             .collect();
         results.postponed.clear();
+        results.urgent.clear();
         let last = (results.unsent.last())
             .and_then(|key| key.strip_prefix(RESULT)?.first_chunk().copied());
         results.next_number = last.map_or(0, |last| u64::from_be_bytes(last).saturating_add(1));
@@ -239,32 +244,33 @@ impl RouteState {
         // both.
         let has_keys = self.table.lock().iter().any(|(key, _)| is_of_step(key));
         has_keys
-            || self.has_result(route, |_, owner| {
+            || self.has_result(route, |_, result| {
+                let owner = result.queue.as_ref();
                 owner.map_or(route.retired, |it| it == queue)
             })
     }
 
-    /// Whether a postponed result has an owner that is `chosen`: the queue of a binding, or `None` for the route.
+    /// Whether a postponed result is `chosen`.
     pub(super) fn has_postponed(
         self: &Arc<Self>,
         route: &RouteSpec,
-        chosen: impl Fn(Option<&BindingKey>) -> bool,
+        chosen: impl Fn(&EmittedResult) -> bool,
     ) -> bool {
-        self.has_result(route, |key, owner| {
-            key.len() > RESULT_KEY_BYTES && chosen(owner)
+        self.has_result(route, |key, result| {
+            key.len() > RESULT_KEY_BYTES && chosen(result)
         })
     }
 
     fn has_result(
         self: &Arc<Self>,
         route: &RouteSpec,
-        chosen: impl Fn(&[u8], Option<&BindingKey>) -> bool,
+        chosen: impl Fn(&[u8], &EmittedResult) -> bool,
     ) -> bool {
         let table = self.table.lock();
         let mut results = table.iter().filter(|(key, _)| key.starts_with(RESULT));
         results.any(|(key, saved)| {
             let result = EmittedResult::of_saved(saved, self, &route.source);
-            result.is_some_and(|result| chosen(key, result.queue.as_ref()))
+            result.is_some_and(|result| chosen(key, &result))
         })
     }
 
@@ -296,35 +302,37 @@ impl RouteState {
         self.changed.notify_one();
     }
 
-    /// Keeps a result in the table until its receipt is settled.
-    pub(crate) fn keep(self: &Arc<Self>, result: &EmittedResult) -> Receipt {
-        // It is sent now. If a power cut took back its change, nobody would ever clear that alarm.
-        self.urgent.notify_one();
+    /// Keeps a result in the table. [`Self::take_unsent`] returns it when the changes so far are on disk. Otherwise
+    /// a power cut could take back a revision that a destination has, or an alarm that nobody would ever clear (I38).
+    pub(crate) fn postpone(&self, result: &EmittedResult, now: Duration) {
         let mut results = self.results.lock();
-        let key = self.insert(&mut results, result, &[]);
-        self.receipt(results.generation, key)
-    }
-
-    /// Keeps a result in the table. [`Self::take_unsent`] returns it when the changes so far are on disk.
-    pub(crate) fn postpone(&self, result: &EmittedResult) {
-        let mut results = self.results.lock();
-        let key = self.insert(&mut results, result, POSTPONED);
-        results.postponed.push(key);
-    }
-
-    fn insert(
-        &self,
-        results: &mut ResultLedger,
-        result: &EmittedResult,
-        suffix: &[u8],
-    ) -> TableKey {
-        let key: TableKey = [RESULT, &results.next_number.to_be_bytes(), suffix]
+        let key: TableKey = [RESULT, &results.next_number.to_be_bytes(), POSTPONED]
             .concat()
             .into();
         results.next_number += 1;
         self.table.lock().set(key.clone(), result.to_saved(), None);
+        if result.is_urgent {
+            results.urgent.insert(key.clone(), now);
+            self.urgent.notify_one();
+        }
+        results.postponed.push(key);
         self.changed.notify_one();
-        key
+    }
+
+    /// Whether an urgent result has yet to go to its bindings.
+    pub(crate) fn has_urgent(&self) -> bool {
+        !self.results.lock().urgent.is_empty()
+    }
+
+    /// Lets the urgent results go without their write, if the store fails or they have waited for too long.
+    pub(crate) fn release_overdue(&self, now: Duration) {
+        let is_failing = matches!(*self.waiting.lock(), Some((_, Some(_))));
+        let results = &mut *self.results.lock();
+        for (key, since) in &results.urgent {
+            if is_failing || now.saturating_sub(*since) >= MAX_WRITE_WAIT {
+                results.unsent.insert(key.clone());
+            }
+        }
     }
 
     /// The results that wait for the next write. Give them to [`Self::release`] after it.
@@ -344,8 +352,12 @@ impl RouteState {
     ) -> Vec<(EmittedResult, Receipt, StepArrivalKind)> {
         let mut results = self.results.lock();
         let unsent = std::mem::take(&mut results.unsent);
+        for key in &unsent {
+            results.urgent.remove(key);
+        }
         let take = |mut key: TableKey| {
             let (mut table, mut kind) = (self.table.lock(), StepArrivalKind::Repeated);
+            // An overdue result is released again after its write. It has lost its suffix by then.
             let saved = table.get(&key)?.clone();
             let result = EmittedResult::of_saved(&saved, self, session)?;
             if let Some((plain, POSTPONED)) = key.split_at_checked(RESULT_KEY_BYTES) {

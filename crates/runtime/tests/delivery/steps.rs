@@ -174,6 +174,38 @@ async fn i38_only_a_result_that_can_be_corrected_waits_until_its_state_is_on_dis
 }
 
 #[tokio::test(start_paused = true)]
+async fn i38_an_alarm_is_sent_after_its_sync_also_if_the_bridge_stops_then() {
+    let (fixture, _) = start(stores(), vec![TextStep::Emit(false)], Vec::new());
+    fixture.go_live().await;
+    let sink = fixture.sinks[0].clone();
+    let sync = fixture.store.hold_next();
+    arrive(&fixture, &["1"]);
+    tokio::time::sleep(Duration::from_millis(550)).await;
+    assert_eq!(sink.offered(), 0, "the state is not on disk");
+    drop(sync);
+    fixture.stop().await;
+    assert_eq!(sink.messages().len(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn i38_a_disk_that_fails_or_hangs_neither_holds_back_an_alarm_nor_doubles_it() {
+    for (hangs, latency) in [(false, 250), (true, 1_250)] {
+        let (fixture, _) = start(stores(), vec![TextStep::Emit(false)], Vec::new());
+        fixture.go_live().await;
+        fixture.store.fail(!hangs);
+        fixture.store.answer(!hangs);
+        arrive(&fixture, &["1", "2"]);
+        tokio::time::sleep(Duration::from_millis(latency)).await;
+        assert_eq!(fixture.sink().messages().len(), 2, "hangs: {hangs}");
+        fixture.store.fail(false);
+        fixture.store.answer(true);
+        fixture.acknowledges(2).await;
+        tokio::time::sleep(Duration::from_secs(5)).await;
+        gets(&fixture, 0, &["1", "2"]).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn i08_during_a_move_only_a_value_that_passes_the_steps_outdates_those_of_the_old_session() {
     for (newest, expected) in [
         ("-2", &[("1", true)][..]),

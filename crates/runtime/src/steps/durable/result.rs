@@ -18,9 +18,9 @@ pub(crate) struct EmittedResult {
     pub(crate) queue: Option<BindingKey>,
     /// Only a resend needs this, so the state does not keep it.
     pub(in crate::steps) basis: Option<ResultBasis>,
-    /// Whether it may be sent only when the state that it comes from is on disk. Otherwise a crash could take that
-    /// state back, and a later correction would have a lower revision than this result (I38).
-    pub(crate) waits_for_write: bool,
+    /// Whether it is sent also if its state cannot be written, as an alarm is. A result with a revision is not: a
+    /// crash could take its state back, and a later correction would have a lower revision (I38).
+    pub(crate) is_urgent: bool,
 }
 
 /// What a step has emitted.
@@ -48,7 +48,7 @@ impl EmittedResult {
             state: state.clone(),
             queue,
             basis,
-            waits_for_write: false,
+            is_urgent: false,
         }
     }
 

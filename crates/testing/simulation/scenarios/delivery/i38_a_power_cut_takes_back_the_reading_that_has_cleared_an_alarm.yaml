@@ -1,4 +1,4 @@
-# The change was sent while its sync ran. The source has lost the reading, and the next one clears the alarm again.
+# The power is cut during the sync of a change, and the source loses the reading. That change must not have been sent.
 bindings:
 - {"host":"east","max_dead_letters":10000,"max_deferred":3,"max_entries":10000,"max_in_flight":1,"name":"two","on_expired":"drop","on_full":"backpressure","own_session":false,"qos":1,"route":"route"}
 ephemeral: false

@@ -106,6 +106,7 @@ pub fn judge_meters(plan: &Plan, bridges: &[Bridge], around: &Surroundings) -> V
                 (copies.iter()).any(|it| wrong_alarms(topic, counted, it).is_empty())
             };
             let has_lost_a_cause = job == MeterJob::Limit
+                && plan.has(Trouble::affects_the_store)
                 && possible.len() > 1
                 && possible.iter().any(is_right_without_lost_readings);
             let excuse = Exception::first_of([
