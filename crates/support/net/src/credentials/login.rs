@@ -10,6 +10,7 @@ use std::time::Duration;
 use bridge_core::secrets::mask_password;
 use bridge_core::{BoxFuture, Timestamp};
 use parking_lot::Mutex;
+use rustls_native_certs::load_native_certs;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_rustls::rustls::ClientConfig;
@@ -397,7 +398,8 @@ impl Login {
 
     fn is_ready(&self) -> bool {
         let files = &self.0.state.lock().files;
-        files.is_read() && files.trust.is_some() == self.0.source.tls.is_some()
+        let has_trust = files.trust.is_some() && !files.is_store_due(Instant::now());
+        files.is_read() && has_trust == self.0.source.tls.is_some()
     }
 
     async fn read_files(&self, needs_confirmation: bool) {
@@ -407,9 +409,16 @@ impl Login {
         }
         let _turn = self.0.reading.lock().await;
         let (parts, mut files) = (self.0.clone(), self.0.state.lock().files.clone());
-        let before = (files.trust_version, files.trust.is_some());
+        let before = (files.trust_id(), files.trust.is_some());
+        let now = Instant::now();
         let update = move || {
-            files.update(&parts.source, &parts.server, needs_confirmation);
+            files.update(
+                &parts.source,
+                &parts.server,
+                needs_confirmation,
+                now,
+                load_native_certs,
+            );
             files
         };
         // A disk may hang. Without I/O there is no thread, which a test in simulated time could not wait for.
@@ -426,7 +435,7 @@ impl Login {
                 state.files.is_incomplete = true;
             }
         }
-        if before != (state.files.trust_version, true) {
+        if before != (state.files.trust_id(), true) {
             state.configs.clear();
         }
     }

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bridge_core::Timestamp;
+use rustls_native_certs::CertificateResult;
 use tokio_rustls::rustls::client::{Resumption, WebPkiServerVerifier};
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::CertificateDer;
@@ -95,11 +96,12 @@ impl Tls {
 }
 
 /// The TLS settings of a client, without its certificate. Each handshake is recorded in `server`. With
-/// [`Trust::System`], this blocks while it reads the trust store.
+/// [`Trust::System`], this calls `read_store` for the trust store of the system.
 pub(crate) fn trusting(
     tls: &Tls,
     contents: &FileContents,
     server: &ServerExpiry,
+    read_store: impl FnOnce() -> CertificateResult,
 ) -> Result<ClientConfig, KeyError> {
     let provider = crypto_provider();
     let mut revocations = revocations(tls, contents)?;
@@ -110,7 +112,7 @@ pub(crate) fn trusting(
     };
     let accepted = match &tls.trust {
         Trust::System => {
-            let (roots, all) = system_roots()?;
+            let (roots, all) = system_roots(read_store())?;
             if revocations.must_cover {
                 revocations.authorities = all;
             }
@@ -213,8 +215,9 @@ pub(super) fn roots<'a>(
 }
 
 /// The trusted certificates of this machine. Invalid ones are skipped.
-fn system_roots() -> Result<(RootCertStore, Vec<CertificateDer<'static>>), KeyError> {
-    let found = rustls_native_certs::load_native_certs();
+fn system_roots(
+    found: CertificateResult,
+) -> Result<(RootCertStore, Vec<CertificateDer<'static>>), KeyError> {
     let mut store = RootCertStore::empty();
     store.add_parsable_certificates(found.certs.clone());
     if store.is_empty() {
