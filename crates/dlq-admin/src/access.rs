@@ -1,4 +1,5 @@
-//! Checks the role of a client, records forbidden calls, and keeps the content of messages from viewers.
+//! Checks the role of a client, records forbidden calls, keeps the content of messages from viewers, and records
+//! that others have seen it.
 
 use std::sync::Arc;
 
@@ -13,6 +14,7 @@ use serde_json::Value;
 use crate::app::AppState;
 use crate::auth::{AccessRole, Principal};
 use crate::problem::{Forbidden, Problem};
+use crate::quotations::has_quotation;
 use crate::request::is_media;
 
 /// Refuses a client with less than the role `least`. Records this, and also a refusal by the call itself.
@@ -52,6 +54,36 @@ pub(crate) async fn hide_content(
     hide_quotations("", &mut value);
     head.headers.remove(header::CONTENT_LENGTH);
     Ok(Response::from_parts(head, Body::from(value.to_string())))
+}
+
+/// Records that a reader has seen what a viewer would not. This is for the calls that are open to viewers. The
+/// other calls record themselves.
+pub(crate) async fn record_quotations(
+    State(least): State<AccessRole>,
+    who: Principal,
+    request: Request,
+    next: Next,
+) -> Result<Response, Problem> {
+    // The first replica records a forwarded call. An offline command could read the data folder without a record.
+    let is_recorded_elsewhere = least != AccessRole::Viewer || who.is_forwarded;
+    if is_recorded_elsewhere || !who.reads_content() || who.actor().offline {
+        return Ok(next.run(request).await);
+    }
+    let app = request.extensions().get::<Arc<AppState>>().cloned();
+    let app = app.ok_or_else(Problem::defect)?;
+    // The query is left out: it may have content that a reader of the trail must not see.
+    let call = format!("{} {}", request.method(), request.uri().path());
+    let response = next.run(request).await;
+    if !is_media(response.headers(), "application/json") {
+        return Ok(response);
+    }
+    let (head, body) = response.into_parts();
+    let body = to_bytes(body, usize::MAX).await;
+    let body = body.map_err(|_| Problem::defect())?;
+    if str::from_utf8(&body).is_ok_and(has_quotation) {
+        app.record_quotation(&who, call);
+    }
+    Ok(Response::from_parts(head, Body::from(body)))
 }
 
 /// Works on a whole response, so that no view can forget it. `field` is the name of `value`.

@@ -21,6 +21,7 @@ use crate::concurrency::ConcurrencyLimits;
 use crate::forbidden::ForbiddenCalls;
 use crate::mailbox::{CallState, ForwardedRequest, ForwardedResponse, Mailbox};
 use crate::problem::{Problem, ProblemKind};
+use crate::quotations::QuotationReaders;
 use crate::rates::RateWindow;
 use crate::types::{AlarmView, ConditionView, RemovedBinding, ReplicaRole, ReplicaView};
 
@@ -36,6 +37,7 @@ pub(crate) struct AppState {
     pub(crate) auth: Arc<Auth>,
     pub(crate) auditor: Auditor,
     forbidden: Mutex<ForbiddenCalls>,
+    quotation_readers: Mutex<QuotationReaders>,
     pub(crate) limits: Arc<ConcurrencyLimits>,
     /// Locked while a call reads the actions in the trail.
     reading_actions: Arc<tokio::sync::Mutex<()>>,
@@ -75,6 +77,7 @@ impl AppState {
             mailbox,
             auditor: Auditor::new(control.trail(), clock.clone()),
             forbidden: Mutex::default(),
+            quotation_readers: Mutex::default(),
             limits: Arc::default(),
             reading_actions: Arc::default(),
             explaining: Arc::default(),
@@ -148,6 +151,18 @@ impl AppState {
         what: impl Display,
     ) -> AuditRecord {
         self.auditor.record(who.actor(), action, what)
+    }
+
+    /// Records that the answer to `call` shows a quotation to `who`, unless a recent record covers that. Nothing
+    /// waits for the trail, because the status has to answer while the disk hangs.
+    pub(crate) fn record_quotation(&self, who: &Principal, call: impl Display) {
+        let now = self.clock.monotonic();
+        let is_recorded = self.quotation_readers.lock().add(&who.name, now);
+        if is_recorded {
+            let what = format_args!("texts that may quote messages, first in {call}");
+            let record = self.audit(who, "read", what);
+            record.done("shown; this record covers the next hour");
+        }
     }
 
     /// Records a call that the role of `who` does not allow, or only counts it if there are too many.

@@ -137,11 +137,16 @@ impl AuditRecord {
 
     /// Records an action that has not begun, because it was refused. Nothing waits for the trail.
     pub(crate) fn refused(self, why: impl Display) {
+        self.done(format_args!("nothing was done: {why}"));
+    }
+
+    /// Records only the end of an action. Nothing waits for the trail.
+    pub(crate) fn done(self, outcome: impl Display) {
         let mut guard = AuditGuard {
             record: self,
             if_dropped: Some(""),
         };
-        guard.ended(format_args!("nothing was done: {why}"));
+        guard.ended(outcome);
     }
 
     /// Records that the action is about to begin, and waits until the trail has that on disk.

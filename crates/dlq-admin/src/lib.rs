@@ -41,6 +41,7 @@ mod mailbox;
 mod monitor;
 mod page;
 mod problem;
+mod quotations;
 mod rates;
 mod request;
 mod settings;

@@ -7,7 +7,7 @@ use axum::middleware::{from_fn, from_fn_with_state};
 use axum::routing::MethodRouter;
 
 use super::scope::{self, Scope};
-use crate::access::{authorize, hide_content};
+use crate::access::{authorize, hide_content, record_quotations};
 use crate::app::AppState;
 use crate::auth::AccessRole;
 use crate::concurrency::limit_concurrency;
@@ -25,6 +25,7 @@ impl CallTable {
     ) -> Self {
         let call = call.route_layer(from_fn_with_state(scope, scope::apply));
         let call = call.route_layer(from_fn(hide_content));
+        let call = call.route_layer(from_fn_with_state(least, record_quotations));
         let call = call.route_layer(from_fn_with_state(
             scope == Scope::Forwarded,
             limit_concurrency,

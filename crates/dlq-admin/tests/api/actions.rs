@@ -231,6 +231,30 @@ async fn an_action_is_on_disk_before_it_begins_and_has_no_outcome_if_the_process
 }
 
 #[tokio::test]
+async fn whoever_sees_the_error_text_of_a_server_in_a_list_is_recorded_once() {
+    const LIST: &str = "/api/v1/dead-letters";
+    let folder = tempfile::tempdir().unwrap();
+    let (trail, _thread) = open(folder.path(), false);
+    let (fixture, _) = with_dead_letters(trail.clone(), 1).await;
+    assert_eq!(fixture.ask_as(Operator, "GET", LIST, "").await.status, 200);
+    fixture.sinks["two"].answer_with_text(0x99, "no customer Smith");
+    fixture.publish("t/1", "Smith").await;
+    let are_there = |binding: &Value| binding["dead_letters"]["entries"] == 2;
+    fixture
+        .binding_until("two", "both are dead letters", are_there)
+        .await;
+    for role in [Viewer, Reader, Reader] {
+        let list = json(&fixture.ask_as(role, "GET", LIST, "").await).to_string();
+        assert_eq!(list.contains("Smith"), role == Reader, "{list}");
+    }
+    assert!(trail.flush().await);
+    let mut all = actions(&fixture, "").await;
+    // The test has watched the binding as the admin.
+    all.retain(|it| !it.starts_with("admin "));
+    assert_eq!(all, ["rita read: shown; this record covers the next hour"]);
+}
+
+#[tokio::test]
 async fn forbidden_calls_are_recorded_without_their_query_and_cannot_flood_the_trail() {
     let folder = tempfile::tempdir().unwrap();
     let (trail, _thread) = open(folder.path(), false);

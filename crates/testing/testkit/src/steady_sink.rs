@@ -36,6 +36,15 @@ impl SteadySink {
         self.state().answer = answered(code);
     }
 
+    /// Answers with this code and this text from now on.
+    pub fn answer_with_text(&self, code: u8, text: &str) {
+        self.state().answer = Answer::Answered {
+            by: AckPacket::PubAck,
+            code: ReasonCode::new(code),
+            reason_string: Some(text.into()),
+        };
+    }
+
     /// From now on, fails without a verdict.
     pub fn fail(&self) {
         self.state().answer = Answer::Failed {
