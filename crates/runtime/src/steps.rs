@@ -17,10 +17,9 @@ use std::time::Duration;
 
 use bridge_core::secrets::quote;
 use bridge_core::{
-    ArrivalTime, BindingKey, DeviceFault, Durability, DurableState as _, EventTime, MAX_PART_BYTES,
-    MAX_PARTS, MessageId, MessageStage, Name, OriginalRef, Payload, PayloadFormat, Step,
-    StepArrivalKind, StepError, StepId, StepInput, StepOutput, StoredMessage, Timestamp, Topic,
-    work_budget,
+    ArrivalTime, DeviceFault, Durability, DurableState as _, EventTime, MAX_PART_BYTES, MAX_PARTS,
+    MessageId, MessageStage, Name, OriginalRef, Payload, PayloadFormat, Step, StepArrivalKind,
+    StepError, StepId, StepInput, StepOutput, StoredMessage, Timestamp, Topic, work_budget,
 };
 use bridge_trail::{DropPolicy, MessageOutcome};
 use tracing::error;

@@ -51,9 +51,8 @@ async fn run_the_commands_at_the_top() -> String {
 }
 
 async fn the_secrets_are_made_in_another_folder(command: &str) {
-    let script = format!(
-        "cd $(mktemp -d)\n{command}\nstat -c %a .env\nsed -E 's/=[0-9a-f]{{64}}$//' .env"
-    );
+    let script =
+        format!("cd $(mktemp -d)\n{command}\nstat -c %a .env\nsed -E 's/=[0-9a-f]{{64}}$//' .env");
     let output = containers::shell(&script).await;
     assert_eq!(output.trim(), "600\nADMIN_TOKEN\nLEASE_PASSWORD");
 }

@@ -246,8 +246,8 @@ async fn check_connect_fails_for_a_server_of_another_protocol() {
 }
 
 /// Starts the bridge again with this memory budget.
-async fn set_memory(site: &mut ConformanceSetup, size: &str) {
-    let with_budget = |text: &str| format!("limits: {{ memory: {size} }}\n{text}");
+async fn set_memory(site: &mut ConformanceSetup, budget: &str) {
+    let with_budget = |text: &str| format!("limits: {{ memory: {budget} }}\n{text}");
     site.installation.edit(with_budget);
     site.kill_and_start().await;
 }

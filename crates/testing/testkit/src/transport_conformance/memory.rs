@@ -15,6 +15,7 @@ const BUDGET_MIB: u64 = 64;
 /// A connection ends when the bridge has taken this much.
 const MAX_BYTES: usize = 300 << 20;
 
+/// A server sends an answer without an end. The bridge closes the connection before its memory is full.
 pub async fn i34_an_answer_that_never_ends_stays_within_the_memory_budget<S: SystemWithAnswers>(
     program: &str,
 ) {

@@ -41,6 +41,7 @@ impl Traffic {
     }
 }
 
+/// The bridge gets a new password before the server knows it, and then one after. No message is lost.
 pub async fn a_password_is_rotated_in_the_wrong_order_and_in_the_right_one<S: SystemWithLogin>(
     program: &str,
 ) {
