@@ -402,7 +402,7 @@ paths:
       - name: id
         in: query
         description: |-
-          The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+          A message id, or several with commas between them. This also finds the messages that steps, a redrive
           or a resend have made from it.
         required: false
         schema:
@@ -464,7 +464,7 @@ paths:
         example: not_authorized
       - name: entry
         in: query
-        description: Only these dead letters or waiting messages, with commas between their ids.
+        description: Only these dead letters or waiting messages, with commas between their entry ids.
         required: false
         schema:
           type: string
@@ -552,7 +552,7 @@ paths:
       - name: id
         in: query
         description: |-
-          The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+          A message id, or several with commas between them. This also finds the messages that steps, a redrive
           or a resend have made from it.
         required: false
         schema:
@@ -614,7 +614,7 @@ paths:
         example: not_authorized
       - name: entry
         in: query
-        description: Only these dead letters or waiting messages, with commas between their ids.
+        description: Only these dead letters or waiting messages, with commas between their entry ids.
         required: false
         schema:
           type: string
@@ -684,7 +684,7 @@ paths:
       - name: id
         in: query
         description: |-
-          The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+          A message id, or several with commas between them. This also finds the messages that steps, a redrive
           or a resend have made from it.
         required: false
         schema:
@@ -746,7 +746,7 @@ paths:
         example: not_authorized
       - name: entry
         in: query
-        description: Only these dead letters or waiting messages, with commas between their ids.
+        description: Only these dead letters or waiting messages, with commas between their entry ids.
         required: false
         schema:
           type: string
@@ -907,7 +907,7 @@ paths:
       - name: id
         in: query
         description: |-
-          The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+          A message id, or several with commas between them. This also finds the messages that steps, a redrive
           or a resend have made from it.
         required: false
         schema:
@@ -969,7 +969,7 @@ paths:
         example: not_authorized
       - name: entry
         in: query
-        description: Only these dead letters or waiting messages, with commas between their ids.
+        description: Only these dead letters or waiting messages, with commas between their entry ids.
         required: false
         schema:
           type: string
@@ -1269,7 +1269,7 @@ paths:
       - name: id
         in: query
         description: |-
-          The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+          A message id, or several with commas between them. This also finds the messages that steps, a redrive
           or a resend have made from it.
         required: false
         schema:
@@ -1331,7 +1331,7 @@ paths:
         example: not_authorized
       - name: entry
         in: query
-        description: Only these dead letters or waiting messages, with commas between their ids.
+        description: Only these dead letters or waiting messages, with commas between their entry ids.
         required: false
         schema:
           type: string
@@ -1456,7 +1456,7 @@ paths:
       - name: id
         in: query
         description: |-
-          The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+          A message id, or several with commas between them. This also finds the messages that steps, a redrive
           or a resend have made from it.
         required: false
         schema:
@@ -1518,7 +1518,7 @@ paths:
         example: not_authorized
       - name: entry
         in: query
-        description: Only these dead letters or waiting messages, with commas between their ids.
+        description: Only these dead letters or waiting messages, with commas between their entry ids.
         required: false
         schema:
           type: string
@@ -2140,7 +2140,7 @@ paths:
       - name: id
         in: query
         description: |-
-          The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+          A message id, or several with commas between them. This also finds the messages that steps, a redrive
           or a resend have made from it.
         required: false
         schema:
@@ -2202,7 +2202,7 @@ paths:
         example: not_authorized
       - name: entry
         in: query
-        description: Only these dead letters or waiting messages, with commas between their ids.
+        description: Only these dead letters or waiting messages, with commas between their entry ids.
         required: false
         schema:
           type: string
@@ -2301,7 +2301,7 @@ components:
           description: When it ended.
         entries:
           type: object
-          description: "With `id`: the ids of the entries, by their outcome. `requested` has those of the request."
+          description: "With `id`: the entry ids, by their outcome. `requested` has those of the request."
           additionalProperties:
             type: array
             items:
@@ -2437,7 +2437,7 @@ components:
           description: The messages in the queue.
         queue_id:
           type: string
-          description: The ids to which its queue belongs, as `route/binding@session@bridge`.
+          description: The `id` settings to which its queue belongs, as `route/binding@session@bridge`.
         rates:
           oneOf:
           - $ref: "#/components/schemas/MessageRates"
@@ -2642,7 +2642,7 @@ components:
       properties:
         message_id:
           type: string
-          description: The id that the message had then.
+          description: The message id that it had then.
         redrives:
           type: integer
           format: int32
@@ -2910,7 +2910,7 @@ components:
           items:
             type: string
           description: |-
-            The ids of entries that cannot be read, because the disk has lost them. They can be deleted.
+            The entry ids of dead letters that cannot be read, because the disk has lost them. They can be deleted.
             Each one counts as an entry of the page.
     DeadLetterTotal:
       type: object
@@ -2993,7 +2993,7 @@ components:
           description: When it was refused for the first time.
         id:
           type: string
-          description: The id for all calls. It needs no escaping in a URL.
+          description: The entry id, which all calls take. It needs no escaping in a URL.
           example: telemetry~cloud~4711~9c1f03ab
         last_refusal:
           type: string
@@ -3001,7 +3001,7 @@ components:
           description: When it was refused for the last time, and given up.
         message_id:
           type: string
-          description: The id of the message.
+          description: The message id.
         original:
           type:
           - string
@@ -3012,7 +3012,7 @@ components:
           - string
           - "null"
           description: |-
-            The id of the received message, if the dead letter is a result of steps. A redrive sends the
+            The message id of the received message, if the dead letter is a result of steps. A redrive sends the
             same result again; a resend runs the present steps on the original.
         payload_bytes:
           type: integer
@@ -3183,7 +3183,7 @@ components:
       properties:
         dead_letter:
           type: string
-          description: The id of the dead letter.
+          description: The entry id of the dead letter.
         only_replica:
           type: string
           description: The replica that has answered, if the answer covers no other.
@@ -3274,7 +3274,7 @@ components:
           type:
           - string
           - "null"
-          description: The id of the dead letter at this bridge.
+          description: The entry id of the dead letter at this bridge.
         line:
           type: integer
           description: The number of the line, from 1.
@@ -3434,7 +3434,7 @@ components:
           description: The result at each binding.
         message_id:
           type: string
-          description: The id of the message.
+          description: The message id.
         only_replica:
           type: string
           description: The replica that has answered, if the answer covers no other.
@@ -3457,7 +3457,7 @@ components:
           type:
           - string
           - "null"
-          description: The id of the dead letter, if the message was refused.
+          description: The entry id of the dead letter, if the message was refused.
         reason:
           type:
           - string
@@ -3750,7 +3750,7 @@ components:
                 description: The messages in the queue.
               queue_id:
                 type: string
-                description: The ids to which its queue belongs, as `route/binding@session@bridge`.
+                description: The `id` settings to which its queue belongs, as `route/binding@session@bridge`.
               rates:
                 oneOf:
                 - $ref: "#/components/schemas/MessageRates"
@@ -4271,13 +4271,13 @@ components:
           type:
           - string
           - "null"
-          description: Only these dead letters or waiting messages, with commas between their ids.
+          description: Only these dead letters or waiting messages, with commas between their entry ids.
         id:
           type:
           - string
           - "null"
           description: |-
-            The id of a message, or several with commas between them. This also finds the messages that steps, a redrive
+            A message id, or several with commas between them. This also finds the messages that steps, a redrive
             or a resend have made from it.
         key:
           type:
@@ -4439,11 +4439,11 @@ components:
           type:
           - string
           - "null"
-          description: The id of this entry, for `mqtt-bridge queue` and `mqtt-bridge dead-letters`.
+          description: The entry id, for `mqtt-bridge queue` and `mqtt-bridge dead-letters`.
           example: telemetry~cloud~4711~9c1f03ab
         id:
           type: string
-          description: "The id of the message: the same at all of its bindings."
+          description: "The message id: the same at all of its bindings."
           example: 019ad4a2-5614-7707-8707-070707070707
         key:
           type:
@@ -4454,7 +4454,7 @@ components:
           type:
           - string
           - "null"
-          description: The id of the received message that it was made from, if that is another id.
+          description: The message id of the received message that it was made from, if that differs from `id`.
         payload_b3sum_start:
           type:
           - string
@@ -4480,7 +4480,7 @@ components:
           type:
           - string
           - "null"
-          description: The id that it had as a dead letter, if it was redriven.
+          description: The message id that it had as a dead letter, if it was redriven.
         replica:
           type:
           - string
@@ -4535,7 +4535,7 @@ components:
           description: "With `steps`: what the present steps make of it, at each binding that takes it."
         id:
           type: string
-          description: Its id. The messages that were made from it have this `id` or `original_id`.
+          description: Its message id. The messages that were made from it have this `id` or `original_id`.
         payload:
           type: string
           description: The payload in base64.
@@ -4568,7 +4568,7 @@ components:
           description: The retain flag.
         session:
           type: string
-          description: The id of the session that received it.
+          description: The `id` of the session that received it.
         topic:
           type: string
           description: Its topic.
@@ -4659,7 +4659,7 @@ components:
           description: What happens to the waiting messages.
         queue:
           type: string
-          description: Its ids, as `route/binding@session@bridge`.
+          description: Its `id` settings, as `route/binding@session@bridge`.
         waiting:
           type:
           - integer
@@ -4968,7 +4968,7 @@ components:
           - "null"
           items:
             type: string
-          description: The ids of the dead letters, at most 10,000.
+          description: The entry ids of the dead letters, at most 10,000.
           maxItems: 10000
         job:
           type: boolean
@@ -5024,15 +5024,15 @@ components:
           type:
           - string
           - "null"
-          description: The id of the new dead letter, if the message was refused again.
+          description: The entry id of the new dead letter, if the message was refused again.
         id:
           type: string
-          description: The id of the dead letter.
+          description: The entry id of the dead letter.
         message_id:
           type:
           - string
           - "null"
-          description: The new id of the message after the redrive.
+          description: The new message id after the redrive.
         outcome:
           type: string
           description: |-
@@ -5591,7 +5591,7 @@ components:
           description: The topic at the destination.
         id:
           type: string
-          description: The id of the message.
+          description: The message id.
         left_out:
           type: integer
           format: int64
@@ -5706,7 +5706,7 @@ components:
           minimum: 0
         last_id:
           type: string
-          description: The id of the latest one.
+          description: The message id of the latest one.
         last_received:
           type: string
           format: date-time
@@ -5723,7 +5723,7 @@ components:
       properties:
         entry:
           type: string
-          description: The id of the entry.
+          description: The entry id.
         only_replica:
           type: string
           description: The replica that has answered, if the answer covers no other.
