@@ -74,16 +74,33 @@ fn collect(node: &mut Node, file: &str, secret: bool, found: &mut Vec<Range<usiz
             }
         }
         Value::Map(entries) => {
-            for entry in entries {
+            let mut is_login_cut = false;
+            for entry in entries.iter_mut().rev() {
                 let is_secret = secret || names_a_secret(&entry.key);
                 let after_key = file.get(entry.key_span.end..).unwrap_or_default();
                 let is_bare = entry.node.is_null() && !after_key.trim_start().starts_with(':');
+                // In `{ url: mqtt://user:a,b@host }`, the comma ends the URL, and `b@host` is a key.
+                if is_bare {
+                    is_login_cut |= entry.key.contains('@');
+                } else if is_login_cut {
+                    is_login_cut = false;
+                    mask_login(&mut entry.node);
+                }
                 if is_bare || has_lost_its_space(entry) {
                     mask_key(entry, secret, found);
                 }
                 collect(&mut entry.node, file, is_secret, found);
             }
         }
+    }
+}
+
+/// Turns the beginning of a URL into a URL with a login. Otherwise an error would quote the password as a port.
+fn mask_login(node: &mut Node) {
+    if let Value::Scalar { text, plain: true } = &mut node.value
+        && let Some((scheme, _)) = text.split_once("://")
+    {
+        *text = format!("{scheme}://{MASK}@{MASK}");
     }
 }
 

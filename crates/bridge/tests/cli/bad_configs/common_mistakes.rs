@@ -226,6 +226,16 @@ fn i43_no_part_of_a_password_is_shown_whatever_its_field_is_called() {
     }
 }
 
+/// `check` itself asserts that `hunter2` is not shown.
+#[test]
+fn i43_a_comma_in_the_password_of_a_url_shows_no_part_of_it() {
+    for password in ["hunter2,b", "hunter2, b", "hunter2,hunter2,hunter2"] {
+        let line = format!("  spare: {{ url: mqtt://u:{password}@h, client_id: up }}\nroutes:");
+        let (said, _) = check(with("routes:", &line).as_bytes());
+        assert!(said.contains("must not contain a user name"), "{said}");
+    }
+}
+
 #[test]
 fn an_unknown_field_is_named_and_only_the_values_of_known_fields_are_shown() {
     let line = "  spare: { url: mqtt://h, client_id: up, pw: hunter2 }\nroutes:";
