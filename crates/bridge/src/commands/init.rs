@@ -235,6 +235,13 @@ pub(super) fn run(args: &InitArgs) -> anyhow::Result<ExitCode> {
     } else {
         args.output.write(&text, &[], false)?;
     }
+    if args.recipe.is_none() && args.topics.iter().any(|filter| filter == "#") {
+        writeln!(
+            report,
+            "Every topic crosses, because the route subscribes to #. For fewer topics, edit `topics` in the file, \
+             or give `init` a filter such as --topic 'sensors/#'."
+        )?;
+    }
     report += &args.prefix_notes(&id)?;
     args.output.report(&report)?;
     Ok(ExitCode::SUCCESS)

@@ -298,6 +298,23 @@ fn the_command_that_init_prints_at_a_metered_plant_unpacks_the_bundles_of_that_p
 }
 
 #[test]
+fn init_says_that_every_topic_crosses_unless_it_has_a_narrower_filter() {
+    for (command, takes_all) in [
+        ("init mqtt://a mqtt://b", true),
+        ("init mqtt://a mqtt://b --topic sensors/#", false),
+        ("init --recipe minimal", false),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        let words: Vec<_> = command.split(' ').collect();
+        let printed = said(&bridge(folder.path(), &words));
+        assert!(printed.contains("Wrote "), "{printed}");
+        for note in ["Every topic crosses", "--topic"] {
+            assert_eq!(printed.contains(note), takes_all, "{printed}");
+        }
+    }
+}
+
+#[test]
 fn no_session_of_init_is_named_like_its_role() {
     let folder = tempfile::tempdir().unwrap();
     bridge(folder.path(), &["init", "mqtt://a", "mqtt://b"]);
