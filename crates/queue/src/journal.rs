@@ -184,6 +184,11 @@ impl Journal {
         self.shared.on_idle.get_or_init(|| on_idle);
     }
 
+    /// Whether the file `retained-records` was damaged or unreadable when the journal was opened.
+    pub fn has_lost_retained_records(&self) -> bool {
+        self.shared.retained_file.is_damaged
+    }
+
     /// The metrics of the journal.
     pub fn stats(&self) -> JournalStats {
         let guard = self.shared.lock();

@@ -159,8 +159,8 @@ pub(crate) struct JournalShared {
     pub(crate) on_idle: OnceLock<fn()>,
     pub(crate) exchanges: Arc<Exchanges>,
     pub(crate) retained: Arc<RetainedRecords>,
-    /// The end of the last entry in the file of these records, if that file can be continued.
-    pub(crate) retained_end: Option<u64>,
+    /// What the start has found in the file of these records.
+    pub(crate) retained_file: retained::LoadedFile,
     pub(crate) disk: Arc<dyn FileSystem>,
     pub(crate) layout: FolderLayout,
     pub(crate) options: JournalOptions,
@@ -185,7 +185,7 @@ impl JournalShared {
         });
         Self {
             exchanges: Arc::new(exchanges),
-            retained_end: retained::load(&*disk, &layout, &retained),
+            retained_file: retained::load(&*disk, &layout, &retained),
             retained,
             state: Mutex::new(JournalState {
                 index,

@@ -57,7 +57,7 @@ pub(crate) struct RetainedFile {
     pub(crate) due_at: Option<Duration>,
     /// The disk was full, so the file is neither compacted nor extended before this time.
     grows_from: Duration,
-    /// The file lacks some times, because they would have used up the reserve.
+    /// The file is damaged, or lacks some times because they would have used up the reserve.
     is_incomplete: bool,
     has_failed: bool,
 }
@@ -71,25 +71,45 @@ struct OpenFile {
     length: u64,
 }
 
-/// Reads the records. Damaged entries are left out. Returns the end of the last entry, unless the file
-/// has to be replaced.
+/// What a start has found in the file.
+#[derive(Debug, Default)]
+pub(crate) struct LoadedFile {
+    /// The end of the last entry; `None` if the file has to be replaced.
+    end: Option<u64>,
+    /// Whether the file cannot be read, or has a damaged entry.
+    pub(crate) is_damaged: bool,
+}
+
+/// Reads the records. Damaged entries are left out.
 pub(crate) fn load(
     disk: &dyn FileSystem,
     layout: &FolderLayout,
     records: &RetainedRecords,
-) -> Option<u64> {
+) -> LoadedFile {
     let read = |path, size, decode: fn(&[u8]) -> Option<RetainedEntry>| {
         let file = disk.open(path, OpenMode::Read);
-        let end = file.and_then(|file| read_entries(&*file, size, decode, records));
-        let is_missing = |error: &io::Error| error.kind() == io::ErrorKind::NotFound;
-        if let Some(error) = end.as_ref().err().filter(|error| !is_missing(error)) {
-            log_failure(layout, error);
+        match file.and_then(|file| read_entries(&*file, size, decode, records)) {
+            Ok(loaded) => loaded,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => LoadedFile::default(),
+            Err(error) => {
+                log_failure(layout, &error);
+                LoadedFile {
+                    end: None,
+                    is_damaged: true,
+                }
+            }
         }
-        end.ok()
     };
     let (old, new) = (layout.retained_of_0_2(), layout.retained());
-    let has_old = read(&old, ENTRY_BYTES_OF_0_2, decode_0_2).is_some();
-    read(&new, ENTRY_BYTES, decode).filter(|_| !has_old)
+    let has_old = read(&old, ENTRY_BYTES_OF_0_2, decode_0_2).end.is_some();
+    let mut loaded = read(&new, ENTRY_BYTES, decode);
+    if loaded.is_damaged && loaded.end.is_some() {
+        log_failure(layout, &io::Error::other("the file has damaged entries"));
+    }
+    if has_old {
+        loaded.end = None;
+    }
+    loaded
 }
 
 /// The key under which version 0.2.0 has recorded a topic. Its digest is FNV-1a with 64 bits.
@@ -111,7 +131,7 @@ pub(crate) fn key_of_0_2(binding: &BindingKey, topic: &Topic) -> RetainedKey {
 impl RetainedFile {
     /// Continues the file that the journal has read.
     pub(crate) fn open(shared: &JournalShared) -> Self {
-        let open = shared.retained_end.and_then(|end| {
+        let open = shared.retained_file.end.and_then(|end| {
             let file = shared.disk.open(&shared.layout.retained(), OpenMode::Write);
             let file = file.ok()?;
             let length = file.len().ok()?;
@@ -120,6 +140,7 @@ impl RetainedFile {
         Self {
             open,
             forgotten: shared.retained.usage().forgotten,
+            is_incomplete: shared.retained_file.is_damaged,
             ..Self::default()
         }
     }
@@ -265,14 +286,15 @@ impl OpenFile {
     }
 }
 
-/// Adds the entries of a file to `records`. Returns the end of the last entry.
+/// Adds the entries of a file to `records`.
 fn read_entries(
     file: &dyn DiskFile,
     size: usize,
     decode: fn(&[u8]) -> Option<RetainedEntry>,
     records: &RetainedRecords,
-) -> io::Result<u64> {
+) -> io::Result<LoadedFile> {
     let (length, mut end) = (file.len()?, 0);
+    let mut is_damaged = false;
     for start in (0..length).step_by(CHUNK_ENTRIES * size) {
         let left = usize::try_from(length - start).unwrap_or(usize::MAX);
         let mut bytes = vec![0; left.min(CHUNK_ENTRIES * size)];
@@ -282,13 +304,25 @@ fn read_entries(
             match decode(bytes) {
                 Some((FORGOTTEN, record)) => forgotten = forgotten.max(record.sequence),
                 Some(entry) => entries.push(entry),
-                None => continue,
+                None => {
+                    is_damaged |= !is_unwritten(bytes);
+                    continue;
+                }
             }
             end = start + count * size as u64;
         }
         records.merge(&entries, forgotten, Timestamp::from_millis(u64::MAX));
     }
-    Ok(end)
+    Ok(LoadedFile {
+        end: Some(end),
+        is_damaged,
+    })
+}
+
+/// Whether an entry with a wrong checksum is a part of the reserve, or a power cut has torn it. Sectors
+/// begin at multiples of 8 bytes in an entry, and the unwritten part has zeros.
+fn is_unwritten(entry: &[u8]) -> bool {
+    entry.starts_with(&[0; 8]) || entry.ends_with(&[0; 4])
 }
 
 fn log_failure(layout: &FolderLayout, error: &io::Error) {
@@ -372,6 +406,25 @@ mod tests {
             let mut changed = bytes.clone();
             changed[at] ^= 1;
             assert_eq!(decode(&changed), None, "changed at {at}");
+        }
+    }
+
+    #[test]
+    fn i14_a_changed_entry_is_damage_and_a_torn_entry_is_not() {
+        let mut entry = forgotten_entry(RecordSequence(1 << 50));
+        entry.0.topic = 7;
+        let bytes = encode(&[entry]);
+        for at in 0..ENTRY_BYTES {
+            let mut changed = bytes.clone();
+            changed[at] ^= 1;
+            assert!(!is_unwritten(&changed), "changed at {at}");
+        }
+        for at in (8..ENTRY_BYTES).step_by(8) {
+            for lost in [0..at, at..ENTRY_BYTES] {
+                let mut torn = bytes.clone();
+                torn[lost].fill(0);
+                assert!(is_unwritten(&torn), "torn at {at}");
+            }
         }
     }
 }

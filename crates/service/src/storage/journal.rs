@@ -153,6 +153,14 @@ impl OpenStore for JournalStorage {
                 .symptoms
                 .push(Symptom::new(ConditionType::StoreDamaged, summary).because(cause));
         }
+        if self.journal.has_lost_retained_records() {
+            let summary = "the file retained-records was damaged when the bridge started";
+            let cause =
+                "a redrive or a two-way route may replace a retained message with an older one";
+            facts
+                .symptoms
+                .push(Symptom::new(ConditionType::StoreDamaged, summary).because(cause));
+        }
     }
 
     fn close(&self) -> BoxFuture<'_, ()> {
