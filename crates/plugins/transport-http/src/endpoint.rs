@@ -23,7 +23,7 @@ use parking_lot::{Mutex, MutexGuard};
 use percent_encoding::percent_decode_str;
 use serde_json::json;
 use subtle::ConstantTimeEq as _;
-use tokio::sync::{Semaphore, SemaphorePermit, mpsc, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, timeout, timeout_at};
 use tracing::warn;
@@ -40,8 +40,8 @@ const BODY_PARTS: u32 = 4_096;
 /// A body of this size needs none of that memory: the number of connections limits such bodies. So
 /// slow clients with large bodies do not delay small ones.
 const SMALL_BODY: usize = 8 << 10;
-/// A body takes at most this much from the first pool, and only a larger one needs the second pool. So a large
-/// body, or one whose size is not known yet, does not delay ordinary ones.
+/// Bodies up to this size share the first pool, and larger ones the second. So a large body does not delay ordinary
+/// ones. A body whose size is not known begins in the first pool, and leaves it when it gets its part of the second.
 const ORDINARY_BODY: u64 = 4 << 20;
 
 /// The status of a request that is not accepted, and the explanation for its client.
@@ -87,15 +87,15 @@ pub(crate) struct HttpEndpoint {
     saves: mpsc::Sender<SaveRequest>,
     /// The largest body in bytes, before and after it is decoded.
     body_limit: u64,
-    bodies: Semaphore,
-    large_bodies: Semaphore,
+    bodies: Arc<Semaphore>,
+    large_bodies: Arc<Semaphore>,
 }
 
-/// What one request has of the two pools. It never waits for the first pool while it has a part of the second one.
-#[derive(Default)]
-struct BodyMemory<'a> {
-    ordinary: Option<SemaphorePermit<'a>>,
-    large: Option<SemaphorePermit<'a>>,
+/// What one request has of the two pools.
+enum BodyMemory {
+    None,
+    Ordinary { _permit: OwnedSemaphorePermit },
+    Large { _permit: OwnedSemaphorePermit },
 }
 
 impl HttpEndpoint {
@@ -120,8 +120,8 @@ impl HttpEndpoint {
             has_logged_origin: AtomicBool::new(false),
             keys: Mutex::new(keys),
             saves,
-            bodies: Semaphore::new(BODY_PARTS as usize),
-            large_bodies: Semaphore::new(BODY_PARTS as usize),
+            bodies: Arc::new(Semaphore::new(BODY_PARTS as usize)),
+            large_bodies: Arc::new(Semaphore::new(BODY_PARTS as usize)),
         }
     }
 
@@ -196,7 +196,7 @@ impl HttpEndpoint {
         // From here on the client waits for the bridge.
         slot.inspect(|slot| slot.protect());
         if let Some(coding) = coding {
-            payload = self.decode(coding, payload, &mut memory).await?;
+            (payload, memory) = self.decode(coding, payload, memory).await?;
         }
         let time_limit = self.settings.options.settle_timeout;
         let message = message(&head, topic, payload);
@@ -353,10 +353,12 @@ impl HttpEndpoint {
         mut body: RequestBody,
         slot: Option<&ConnectionSlot>,
         more: u64,
-    ) -> Result<(Bytes, BodyMemory<'_>), Declined> {
+    ) -> Result<(Bytes, BodyMemory), Declined> {
         let limit = self.body_limit;
         let largest = body.size_hint().upper().unwrap_or(limit);
-        let (mut payload, mut memory) = (Vec::new(), BodyMemory::default());
+        let is_known_to_be_large = body.size_hint().lower() > ORDINARY_BODY;
+        let mut payload = Vec::new();
+        let mut memory = BodyMemory::None;
         let (mut deadline, mut renewed_at) = (Instant::now() + self.settings.answer_timeout, 0);
         while body
             .size_hint()
@@ -372,13 +374,15 @@ impl HttpEndpoint {
             let data = frame.into_data().unwrap_or_default();
             let size = payload.len() + data.len();
             let waits_since = Instant::now();
-            if memory.ordinary.is_none() && size > SMALL_BODY {
-                let bytes = largest.min(ORDINARY_BODY) + more.min(ORDINARY_BODY);
-                memory.ordinary = Some(self.reserve(&self.bodies, bytes).await?);
-            }
-            if memory.large.is_none() && size as u64 > ORDINARY_BODY {
-                let bytes = largest.saturating_add(more);
-                memory.large = Some(self.reserve(&self.large_bodies, bytes).await?);
+            if size > SMALL_BODY {
+                if is_known_to_be_large || size as u64 > ORDINARY_BODY {
+                    memory = self
+                        .reserve_large(memory, largest.saturating_add(more))
+                        .await?;
+                } else {
+                    let bytes = largest.min(ORDINARY_BODY) + more.min(ORDINARY_BODY);
+                    memory = self.reserve_ordinary(memory, bytes).await?;
+                }
             }
             deadline += waits_since.elapsed();
             payload.extend_from_slice(&data);
@@ -392,44 +396,64 @@ impl HttpEndpoint {
     }
 
     /// Decodes a body. Only the result shows its size, so a large result is decoded again when it has its memory.
-    async fn decode<'a>(
-        &'a self,
+    async fn decode(
+        &self,
         coding: ContentCoding,
         body: Bytes,
-        memory: &mut BodyMemory<'a>,
-    ) -> Result<Bytes, Declined> {
+        memory: BodyMemory,
+    ) -> Result<(Bytes, BodyMemory), Declined> {
         let declined = |error: io::Error| match error.kind() {
             io::ErrorKind::FileTooLarge => TOO_LARGE,
             _ => (StatusCode::BAD_REQUEST, "the body cannot be decompressed"),
         };
         let limit = self.body_limit;
         let ordinary = limit.min(ORDINARY_BODY);
-        if memory.ordinary.is_none() {
-            memory.ordinary = Some(self.reserve(&self.bodies, ordinary).await?);
-        }
+        let memory = self.reserve_ordinary(memory, ordinary).await?;
         let decoded = coding.decode(&body, ordinary).map_err(declined);
         if decoded != Err(TOO_LARGE) || limit == ordinary {
-            return decoded;
+            return Ok((decoded?, memory));
         }
-        if memory.large.is_none() {
-            memory.large = Some(self.reserve(&self.large_bodies, limit).await?);
+        let memory = self.reserve_large(memory, limit).await?;
+        // This can take a second, during which other sessions have to send their pings (I28). The task has the
+        // memory, because it goes on if the client hangs up.
+        let task = spawn_blocking(move || (coding.decode(&body, limit), memory));
+        let (decoded, memory) = task.await.map_err(|_| NOT_SETTLED)?;
+        Ok((decoded.map_err(declined)?, memory))
+    }
+
+    async fn reserve_ordinary(
+        &self,
+        memory: BodyMemory,
+        bytes: u64,
+    ) -> Result<BodyMemory, Declined> {
+        match memory {
+            BodyMemory::None => Ok(BodyMemory::Ordinary {
+                _permit: self.reserve(&self.bodies, bytes).await?,
+            }),
+            BodyMemory::Ordinary { .. } | BodyMemory::Large { .. } => Ok(memory),
         }
-        // This can take a second, during which other sessions have to send their pings (I28).
-        let decoded = spawn_blocking(move || coding.decode(&body, limit)).await;
-        decoded.map_err(|_| NOT_SETTLED)?.map_err(declined)
+    }
+
+    async fn reserve_large(&self, memory: BodyMemory, bytes: u64) -> Result<BodyMemory, Declined> {
+        match memory {
+            BodyMemory::None | BodyMemory::Ordinary { .. } => Ok(BodyMemory::Large {
+                _permit: self.reserve(&self.large_bodies, bytes).await?,
+            }),
+            BodyMemory::Large { .. } => Ok(memory),
+        }
     }
 
     /// Waits for `bytes` of a pool, which is as large as the memory of the source. A body that needs more has the
     /// pool for itself. Bodies that got their memory piece by piece could all remain incomplete.
-    async fn reserve<'a>(
+    async fn reserve(
         &self,
-        pool: &'a Semaphore,
+        pool: &Arc<Semaphore>,
         bytes: u64,
-    ) -> Result<SemaphorePermit<'a>, Declined> {
+    ) -> Result<OwnedSemaphorePermit, Declined> {
         let parts = (bytes.saturating_mul(BODY_PARTS.into())).div_ceil(self.inbox.memory_limit());
         let parts = u32::try_from(parts).map_or(BODY_PARTS, |parts| parts.min(BODY_PARTS));
         let time_limit = self.settings.options.settle_timeout;
-        let permit = timeout(time_limit, pool.acquire_many(parts)).await;
+        let permit = timeout(time_limit, Arc::clone(pool).acquire_many_owned(parts)).await;
         permit.ok().and_then(Result::ok).ok_or(NOT_SETTLED)
     }
 
