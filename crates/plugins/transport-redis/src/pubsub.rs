@@ -200,7 +200,7 @@ fn topic_of(channel: &str, separator: &str) -> Option<Topic> {
             topic.push('/');
         }
         for c in level.chars() {
-            if matches!(c, '/' | '+' | '#') || is_unfit_for_mqtt(c) {
+            if matches!(c, '/' | '+' | '#' | '%') || is_unfit_for_mqtt(c) {
                 push_percent_encoded(&mut topic, c);
             } else {
                 topic.push(c);

@@ -52,7 +52,12 @@ async fn the_recipe_carries_a_reading_out_and_a_command_back_and_check_says_at_m
     assert_eq!(recipe::next(&mut reader, 1).await, ["commands/pump stop"]);
     // Only the separator begins a level, or a filter with `+` would miss this channel.
     // Each of these channels has a topic of its own.
-    for (name, level) in [("a/b", "a%2Fb"), ("a+b", "a%2Bb"), ("a_b", "a_b")] {
+    for (name, level) in [
+        ("a/b", "a%2Fb"),
+        ("a+b", "a%2Bb"),
+        ("a_b", "a_b"),
+        ("a%2Fb", "a%252Fb"),
+    ] {
         redis.call(&format!("PUBLISH commands:{name} go")).await;
         let expected = format!("commands/{level} go");
         assert_eq!(recipe::next(&mut reader, 1).await, [expected]);
