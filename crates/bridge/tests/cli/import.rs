@@ -242,7 +242,6 @@ fn explained_topic(folder: &Path, topic: &str) -> String {
     rest.split_whitespace().next().unwrap().to_owned()
 }
 
-/// Field case 257.
 #[test]
 fn i43_two_sites_with_the_same_recipe_publish_below_different_prefixes_which_init_prints() {
     for (recipe, topic) in [

@@ -126,9 +126,11 @@ impl Intake {
         let mut all = routes.with_ends();
         let emitted =
             all.find_map(|(steps, is_drained)| steps.end_keys(is_drained, TIMERS_AT_ONCE, now));
-        emitted
-            .map(|emitted| self.postpone_results(emitted))
-            .is_some()
+        let Some(emitted) = emitted else {
+            return false;
+        };
+        self.postpone_results(emitted);
+        true
     }
 
     /// The time for a result. It is not before that of an earlier result, also if the clock is behind (I42).
