@@ -52,14 +52,19 @@ pub(super) fn run(command: &BindingsCommand) -> anyhow::Result<ExitCode> {
 fn set_paused(args: &BindingArgs, paused: bool) -> anyhow::Result<ExitCode> {
     let binding = &args.binding;
     let render = |response: PauseResponse| {
-        let state = if paused { "is paused" } else { "sends" };
-        let already = if response.changed { "" } else { " already" };
+        // A resumed binding may still send nothing, because its destination may be down.
+        let state = match (paused, response.changed) {
+            (true, true) => "is paused",
+            (true, false) => "is paused already",
+            (false, true) => "is no longer paused",
+            (false, false) => "is not paused",
+        };
         let unconfirmed = response.unconfirmed.iter().map(|replica| {
             let replica = output::escape(replica);
             format!("but replica {replica} has not confirmed this; it follows when it reaches the database\n")
         });
         format!(
-            "{binding} {state}{already}\n{}",
+            "{binding} {state}\n{}",
             unconfirmed.collect::<Vec<_>>().concat()
         )
     };

@@ -274,7 +274,7 @@ async fn a_binding_is_paused_and_a_test_message_waits_until_it_is_resumed(deploy
     let listed = env.ask("status").await;
     assert_says(&listed.out, &["paused"]);
     let resumed = env.ask("bindings resume all/out").await;
-    assert_eq!(resumed.out, "all/out sends\n");
+    assert_eq!(resumed.out, "all/out is no longer paused\n");
     let message = subscriber.recv(TIMEOUT).await.unwrap();
     assert_eq!(
         (message.topic.as_str(), message.text()),

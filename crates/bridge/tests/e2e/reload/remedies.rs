@@ -73,7 +73,7 @@ async fn a_binding_is_paused(logins: Logins) {
     under_traffic(logins, "", &["binding_paused"], async |_, bridge, _| {
         bridge.run("bindings pause r/out").await;
         bridge
-            .until_advice("binding_paused", &["bindings resume"])
+            .until_advice("binding_paused", &["bindings resume ROUTE/BINDING"])
             .await;
         bridge.until_queued("r", 10).await;
         bridge.run("bindings resume r/out").await;

@@ -85,7 +85,7 @@ condition_types! {
         "`mqtt-bridge check` shows what the file has to say; until then, no reload is applied, and a bridge without data does not start";
     /// An operator has paused a binding.
     BindingPaused "binding_paused", Warning, "BridgeBindingPaused",
-        "resume it with `mqtt-bridge bindings resume`";
+        "resume it with `mqtt-bridge bindings resume ROUTE/BINDING`";
     /// A session that bindings send to has no connection.
     DestinationDown "destination_down", Critical, "BridgeSessionDown",
         "correct what the cause names (the server, the network or the login); the bridge keeps retrying, and `mqtt-bridge reconnect SESSION` tries at once";
@@ -106,7 +106,7 @@ condition_types! {
         "check whether the destination hangs, and whether the network to it is very slow";
     /// The first message of a queue could not be sent at the latest attempt (I12).
     QueueBlocked "queue_blocked", Warning, "BridgeQueueBlocked",
-        "remove the cause at the destination, or give the message up with `mqtt-bridge queue give-up`";
+        "remove the cause at the destination, or give the message up with `mqtt-bridge queue give-up ENTRY`";
     /// A queue has no room.
     QueueFull "queue_full", Critical, "BridgeQueueFull",
         "let the destination take messages again, or raise the limits in `queue`; if a budget is used up, raise it in `limits` and restart, which loses what waits at an ephemeral source";
