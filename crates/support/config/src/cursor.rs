@@ -399,12 +399,39 @@ impl<'a> Cursor<'a> {
         match content {
             Ok(content) => Some(content),
             Err(ReadFileError::Withheld) => None,
-            Err(error @ ReadFileError::Io(_)) => self.reject(
-                format_args!("the file `{}` {error}", self.shown()),
-                "name a file that this user may read; a relative path begins at the folder of this file",
-            ),
+            Err(error @ ReadFileError::Io(_)) => self.reject_unreadable(&error),
             Err(error) => self.reject_file(error),
         }
+    }
+
+    /// Reports a file that cannot be read. Its name may be a secret that was written under the wrong key.
+    fn reject_unreadable<T>(&self, error: &ReadFileError) -> Option<T> {
+        const REMEDY: &str = "name a file that this user may read; a relative path begins at the folder of this file";
+        if looks_like_a_path(self.written()) {
+            return self.reject(format_args!("the file `{}` {error}", self.shown()), REMEDY);
+        }
+        if let Some(node) = self.node {
+            let mut state = self.document.state.borrow_mut();
+            state.secrets.push(node.span.clone());
+        }
+        let remedy = match self.field_for_content() {
+            Some(name) => {
+                format!("if this is the secret itself, write it in `{name}`; otherwise {REMEDY}")
+            }
+            None => REMEDY.to_owned(),
+        };
+        self.reject(
+            format_args!("the file `{}` {error}", secrets::MASK),
+            &remedy,
+        )
+    }
+
+    /// The field `password` for the field `password_file`, if the section can have it.
+    fn field_for_content(&self) -> Option<&str> {
+        let (section, name) = self.path.strip_suffix("_file")?.rsplit_once('.')?;
+        let state = self.document.state.borrow();
+        let fields = state.fields.get(section)?;
+        fields.iter().any(|field| field == name).then_some(name)
     }
 
     /// The text of this field as a name; an invalid one is reported.
@@ -533,6 +560,21 @@ impl fmt::Debug for Cursor<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("Cursor").field(&self.path).finish()
     }
+}
+
+/// Whether `text` begins like a path, or ends with an extension. A `/` or a `.` alone says nothing, because
+/// passwords and tokens have them too.
+fn looks_like_a_path(text: &str) -> bool {
+    let first = text.split('/').next().unwrap_or_default();
+    if ["", ".", "..", "~"].contains(&first) || secrets::is_reference(first) {
+        return true;
+    }
+    text.rsplit_once('.').is_some_and(|(_, extension)| {
+        !extension.is_empty()
+            && extension
+                .chars()
+                .all(|c| c.is_ascii_lowercase() || c == '-')
+    })
 }
 
 /// The part of a text that an error quotes.

@@ -1,5 +1,8 @@
 //! Errors of the file itself, of its YAML and of its variables.
 
+/// How the parser begins to quote a control character.
+const CONTROL: &str = "`\\u{";
+
 /// Why a text cannot be read, whatever settings it has.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ParseError {
@@ -48,6 +51,15 @@ pub(crate) enum ParseError {
 }
 
 impl ParseError {
+    /// An error of the YAML parser, without the printable character that it quotes: a password may begin with it.
+    pub(crate) fn syntax(info: String) -> Self {
+        const UNEXPECTED: &str = "unexpected character";
+        if info.starts_with(UNEXPECTED) && !info.contains(CONTROL) {
+            return Self::Syntax(UNEXPECTED.to_owned());
+        }
+        Self::Syntax(info)
+    }
+
     /// How to correct the error; empty if the message says it.
     pub(crate) fn remedy(&self) -> String {
         let text = match self {
@@ -62,13 +74,20 @@ impl ParseError {
             Self::Syntax(info) if info.contains("mapping values") => {
                 "a value that contains `: ` needs quotes; or this line is indented wrongly"
             }
+            // Quotes repair neither a control character nor deep nesting.
+            Self::Syntax(info) if info.contains(CONTROL) || info.contains("recursion limit") => "",
+            Self::Syntax(_) => {
+                "write `name: 'value'`, with a space after the colon, and with single quotes around a value that has special characters; also look for an unclosed quote or bracket above"
+            }
             Self::Indentation { .. } => "indent it like the lines that belong to the same section",
             Self::NoColon => "add it; or indent the next line like this one",
             Self::TooDeep { .. } => "indent both lines alike if they belong to the same section",
             Self::NeedsQuotes(_) => "put the whole value in quotes",
             Self::ManyDocuments => "keep one document per file: remove what follows `---`",
             Self::TooManyNodes => "write the values instead of the aliases",
-            Self::Tag => "remove the tag, which begins with `!`",
+            Self::Tag => {
+                "remove the tag, which begins with `!`; if it is a part of the value, put the value in single quotes"
+            }
             Self::VariableUnset(name) => {
                 &format!("set it, or give a default: `${{{name}:-…}}`; `$${{` is the text `${{`")
             }

@@ -190,7 +190,7 @@ impl<'a> Events<'a> {
             None => Ok(None),
             Some(Err(error)) => {
                 let at = error.marker().byte_offset().unwrap_or(self.length);
-                Err((at..at, ParseError::Syntax(error.info())))
+                Err((at..at, ParseError::syntax(error.info())))
             }
             Some(Ok((_, span))) if span.tag_start.is_some() => {
                 let tag = span.tag_span().unwrap_or(span);

@@ -18,7 +18,7 @@ use crate::url::{UrlError, UrlParts};
 
 /// What to do about [`UrlError::UserInfo`].
 pub(crate) const USER_INFO_REMEDY: &str = "put them into `username` and `password_file` (or `password: \
-                                    ${NAME}`); write an @ in a path as %40";
+                                    '${NAME}'`); write an @ in a path as %40";
 
 /// An HTTP proxy that supports `CONNECT`.
 #[derive(Debug, Deserialize, JsonSchema)]

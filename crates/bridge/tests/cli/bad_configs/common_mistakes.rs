@@ -169,6 +169,65 @@ fn check_reads_a_configuration_from_a_pipe() {
     assert!(check.wait().unwrap().success());
 }
 
+/// The report for a file whose session `cloud` has a user name and `line`. The file must be refused.
+fn refused_login(line: &str) -> String {
+    let text = after(
+        "client_id: plant-7-up",
+        &format!("    username: u\n    {line}"),
+    );
+    refused([("a login", text)])
+}
+
+/// `check` itself asserts that `hunter2` is not shown.
+#[test]
+fn a_secret_in_the_place_of_its_file_is_not_shown() {
+    let long = "hunter2".repeat(50);
+    for secret in ["hunter2", "hunter2/a+b=", "hunter2.X9", long.as_str()] {
+        let said = refused_login(&format!("password_file: {secret}"));
+        assert!(said.contains("write it in `password`"), "{said}");
+    }
+    let said = refused([("a token", format!("{GOOD}admin: {{ token_file: hunter2 }}"))]);
+    assert!(said.contains("write it in `token`"), "{said}");
+    for path in [
+        "cloud.password",
+        "./cloud",
+        "/nowhere/cloud",
+        "${EMPTY}/nowhere",
+    ] {
+        let said = refused_login(&format!("password_file: {path}"));
+        assert!(said.contains(&format!("the file `{path}`")), "{said}");
+    }
+}
+
+#[test]
+fn a_password_that_breaks_the_yaml_gets_quotes_as_its_remedy() {
+    for line in [
+        "password:hunter2",
+        "password hunter2",
+        "password = hunter2",
+        "password: *hunter2",
+        "password: @hunter2",
+        "password: %hunter2",
+        "password: !hunter2",
+        r#"password: "hunter2\s""#,
+        r#"password: "hunter2"#,
+        "proxy: { password: ${EMPTY} }",
+    ] {
+        let said = refused_login(line);
+        assert!(said.contains("single quotes"), "{line}\n{said}");
+        assert!(!said.contains(['@', '%']), "{line}\n{said}");
+    }
+}
+
+#[test]
+fn the_remedy_for_a_password_in_a_url_also_works_between_braces() {
+    let said = refused([("a URL", with("localhost:1884", "u:hunter2@localhost"))]);
+    assert!(said.contains("`password: '${NAME}'`"), "{said}");
+    let admin = "admin: { token: '${SECRET_NUMBER}-0123456789' }";
+    let (said, satisfied) = check(format!("{GOOD}{admin}").as_bytes());
+    assert!(satisfied, "{said}");
+}
+
 /// `check` itself asserts that `hunter2` is not shown.
 #[test]
 fn a_secret_is_not_shown_however_it_is_mistyped() {
