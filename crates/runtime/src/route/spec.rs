@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use bridge_config::types::rate;
 use bridge_core::{
-    BatchLimits, BindingKey, Bytes, Durability, Envelope, Message, MessageStage, Name, OrderBy,
-    QoS, Quantity, QueueId, Step, StepId, StoredMessage, Subscription, Template, TemplateContext,
-    Topic, TopicFilter, bundle,
+    AckPacket, BatchLimits, BindingKey, Bytes, Durability, Envelope, Message, MessageStage, Name,
+    OrderBy, QoS, Quantity, QueueId, ReasonCode, Step, StepId, StoredMessage, Subscription,
+    Template, TemplateContext, Topic, TopicFilter, Verdict, bundle,
 };
 use bridge_trail::{ArchivedMessage, ReceiveKind, TrailKey};
 use schemars::JsonSchema;
@@ -356,6 +356,15 @@ impl BindingSpec {
     pub fn bundling(&self) -> Option<(&Template, BatchLimits)> {
         let limits = self.envelope.batch?;
         Some((self.envelope.parameter(bundle::TOPIC_PARAMETER)?, limits))
+    }
+
+    /// The meaning of a broker's answer for a message of this binding. A bundle without a subscriber is
+    /// refused for now: the broker has discarded it, and the bridge that unpacks it may start later.
+    pub(crate) fn verdict_of(&self, by: AckPacket, code: ReasonCode) -> Verdict {
+        if code == ReasonCode::NO_MATCHING_SUBSCRIBERS && self.bundling().is_some() {
+            return Verdict::RefusedForNow;
+        }
+        Verdict::of(by, code)
     }
 
     /// The QoS to publish `message` with. A retained message needs an acknowledgement: if it were lost,

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use bridge_core::quantity::show_duration;
 use bridge_core::{
-    BindingKey, LinkState, Name, Outage, QoS, Quantity, QueueId, Reason, SourceState, StoreError,
-    StoreUsage, Timestamp, TopicFilter,
+    BindingKey, LinkState, Name, Outage, QoS, Quantity, QueueId, Reason, ReasonCode, SourceState,
+    StoreError, StoreUsage, Timestamp, TopicFilter,
 };
 
 use super::trend::BindingTrend;
@@ -265,10 +265,7 @@ impl BindingFacts<'_> {
             (_, Some(held), _) => Symptom {
                 next_attempt: Some(held.next_attempt).filter(|at| *at >= self.now.wall),
                 ..blocked()
-                    .because(match held.times {
-                        1 => held.to_string(),
-                        times => format!("{held}, {times} times"),
-                    })
+                    .because(why_blocked(held))
                     .since(held.since)
                     .critical_if(is_stuck)
             },
@@ -651,6 +648,19 @@ pub(crate) fn archive(problem: Option<String>, lost: u64) -> Symptom {
         None => symptom("the archive could not keep some messages, so they cannot be resent")
             .counted(lost),
     }
+}
+
+/// Why the first message of a queue waits, after these refusals.
+fn why_blocked(held: &Refusals) -> String {
+    let refusals = match held.times {
+        1 => held.to_string(),
+        times => format!("{held}, {times} times"),
+    };
+    // Only a bundle waits after this code.
+    if held.reason == Reason::Broker(ReasonCode::NO_MATCHING_SUBSCRIBERS) {
+        return format!("{refusals}; start the bridge that unpacks the bundles");
+    }
+    refusals
 }
 
 /// `1200 not_authorized, 600 expired`: the most frequent reason first.

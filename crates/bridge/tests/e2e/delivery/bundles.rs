@@ -161,6 +161,29 @@ async fn i05_bundles_shrink_to_the_limit_of_the_broker_however_it_says_so() {
 }
 
 #[tokio::test]
+async fn i43_bundles_wait_in_the_queue_until_the_bridge_that_unpacks_them_has_started() {
+    let [plant, cloud, home] = [(); 3].map(|()| Mosquitto::start());
+    let (plant, cloud, home) = tokio::join!(plant, cloud, home);
+    let config = TestConfig::between(plant.url(), cloud.url()).binding(BATCH);
+    let near = Bridge::start(&config).await;
+    let mut subscriber = subscriber(home.port()).await;
+    // One topic, because only each topic keeps its order after a long refusal.
+    let reading = |number: usize| RawPublish::new("sensors/a", number.to_string());
+    let sent = [reading(0), reading(1).qos(2), reading(2).retained()];
+    publish(plant.port(), sent).await;
+
+    near.until_status("start the bridge that unpacks").await;
+    let ledger = near.until("all are queued", |it| it.queued == 3).await;
+    assert_eq!((ledger.delivered, ledger.dead_letters), (0, 0), "{ledger}");
+
+    let _far = unpacker(TestConfig::between(cloud.url(), home.url())).await;
+    expect_in_order(&mut subscriber, 0..3).await;
+    let ledger = near.drained(3).await;
+    assert_eq!((ledger.delivered, ledger.dead_letters), (3, 0), "{ledger}");
+    near.until_metric("bridge_conditions", &[], 0).await;
+}
+
+#[tokio::test]
 async fn i21_each_message_of_a_refused_bundle_is_kept_and_can_be_redriven() {
     let cloud = Mosquitto::builder().acl("topic read #").start().await;
     let plant = Mosquitto::start().await;

@@ -80,12 +80,10 @@ impl Lane {
                 by,
                 code,
                 reason_string,
-            }) => self.apply_verdict(
-                attempt,
-                Verdict::of(by, code),
-                Reason::Broker(code),
-                reason_string,
-            ),
+            }) => {
+                let verdict = self.config.spec.verdict_of(by, code);
+                self.apply_verdict(attempt, verdict, Reason::Broker(code), reason_string);
+            }
             Ok(Answer::Refused(refusal @ (Refusal::Forbidden | Refusal::NotFound), detail)) => {
                 let (kind, reason) = (FaultKind::Address, Reason::Refused(refusal));
                 self.fault(attempt, DestinationFault::new(kind, reason, Some(detail)));

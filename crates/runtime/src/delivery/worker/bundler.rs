@@ -21,6 +21,7 @@ use tokio::sync::Notify;
 use tokio::time::timeout;
 
 use self::size_limit::SizeLimit;
+use crate::BindingSpec;
 use crate::delivery::binding::RunningBinding;
 
 /// The parts of a PUBLISH beside its topic and its payload have at most this many bytes.
@@ -123,10 +124,11 @@ impl<'a> Bundler<'a> {
             Err(why) => not_sent(PACKET_TOO_LARGE, why),
         };
         let is_too_large = size_limit.learn(count, size, &answer, self.now());
+        let config = self.binding.config();
         let mut state = self.state();
         state.is_sending = false;
         if !is_too_large {
-            state.answer(count, answer);
+            state.answer(count, answer, &config.spec);
         }
     }
 
@@ -250,11 +252,11 @@ impl BundlerState {
     }
 
     /// Gives the first `count` messages the answer to their bundle.
-    fn answer(&mut self, count: usize, mut answer: Answer) {
+    fn answer(&mut self, count: usize, mut answer: Answer, spec: &BindingSpec) {
         // The worker sets this flag again after the lane has processed these answers.
         self.is_urgent = false;
         let others = match answer {
-            Answer::Answered { by, code, .. } => match Verdict::of(by, code) {
+            Answer::Answered { by, code, .. } => match spec.verdict_of(by, code) {
                 Verdict::Accepted | Verdict::RefusedForGood => None,
                 Verdict::RefusedForNow | Verdict::RefusedByPolicy => Some(Unanswered::Recalled),
             },
