@@ -7,7 +7,7 @@ sessions:
   cloud: { url: "mqtt://localhost:1884", client_id: unpacker }
 
 routes:
-  plant-7:
+  readings:
     # A bundle of this plant may contain only the topics in `unpack`.
     from: { session: cloud, topics: [bundles/plants/7], unpack: ["plants/7/#"] }
     bindings:

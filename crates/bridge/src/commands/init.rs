@@ -35,6 +35,9 @@ const RECIPES: &[(&str, &str)] = recipes! {
     "devices/": "esphome" "shelly" "sparkplug" "tasmota" "things-stack" "zigbee2mqtt";
 };
 
+/// The broker in the cloud that the recipe `metered-plant` names.
+const SAMPLE_CLOUD: &str = "mqtt://localhost:1884";
+
 /// The ports for the admin API. They are above those of well-known servers, and below those that Linux gives
 /// to outgoing connections.
 const ADMIN_PORTS: Range<u16> = 20_000..27_000;
@@ -46,7 +49,6 @@ pub(super) struct InitArgs {
         value_name = "SOURCE_URL",
         value_parser = url,
         required_unless_present = "recipe",
-        requires = "destination",
         help = "The broker to read from, such as mqtt://localhost"
     )]
     source: Option<String>,
@@ -60,7 +62,7 @@ pub(super) struct InitArgs {
     /// A topic filter of the messages to carry, or the name of a queue or stream; may be repeated
     #[arg(long = "topic", short, value_name = "FILTER", default_value = "#")]
     topics: Vec<String>,
-    /// Write this recipe; without URLs, for servers on this machine
+    /// Write this recipe; without URLs, for servers on this machine; a recipe with one server takes one URL
     #[arg(
         long,
         value_name = "NAME",
@@ -144,14 +146,22 @@ impl InitArgs {
                     notes,
                     "In the cloud, this writes the file that unpacks the bundles:"
                 )?;
+                let url = url_argument(self.destination.as_deref().unwrap_or(SAMPLE_CLOUD));
                 writeln!(
                     notes,
-                    "  mqtt-bridge init --recipe metered-cloud --prefix '{prefix}'"
+                    "  mqtt-bridge init {url} --recipe metered-cloud --prefix '{prefix}'"
                 )?;
             }
         }
         Ok(notes)
     }
+}
+
+/// `url` as one word for a shell, without its query, which may have a token. The check has already refused a
+/// URL with a password.
+fn url_argument(url: &str) -> String {
+    let url = url.split_once('?').map_or(url, |(before, _)| before);
+    format!("'{}'", url.replace('\'', r"'\''"))
 }
 
 /// A path in the configuration begins at the folder of that file, and not at the current one.

@@ -263,6 +263,67 @@ fn i43_two_sites_with_the_same_recipe_publish_below_different_prefixes_which_ini
     }
 }
 
+/// Runs `init` with `urls` at the plant, and the command that it prints in the cloud. Returns what the first has printed.
+fn init_metered_pair(plant: &Path, cloud: &Path, urls: &[&str]) -> String {
+    let mut args = vec!["init", "--recipe", "metered-plant"];
+    args.extend_from_slice(urls);
+    let printed = said(&bridge(plant, &args));
+    let command = printed.lines().find(|it| it.contains("metered-cloud"));
+    let words = command.expect(&printed).split_whitespace().skip(1);
+    let words: Vec<_> = words.map(|it| it.trim_matches('\'')).collect();
+    let written = bridge(cloud, &words);
+    assert!(written.status.success(), "{}", said(&written));
+    printed
+}
+
+#[test]
+fn the_command_for_the_cloud_has_the_url_of_the_cloud_and_no_secret() {
+    for (urls, expected) in [
+        (&[][..], "mqtt://localhost:1884"),
+        (
+            &["mqtt://plant", "mqtts://cloud:8884"],
+            "mqtts://cloud:8884",
+        ),
+        (
+            &["mqtt://plant", "wss://cloud/mqtt?token=horse"],
+            "wss://cloud/mqtt",
+        ),
+    ] {
+        let [plant, cloud] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let printed = init_metered_pair(plant.path(), cloud.path(), urls);
+        assert!(printed.contains(expected), "{printed}");
+        assert!(!printed.contains("horse"), "{printed}");
+        for folder in [&plant, &cloud] {
+            let text = read(folder.path(), "bridge.yaml");
+            assert!(
+                text.contains(&format!("cloud: {{ url: \"{expected}")),
+                "{text}"
+            );
+            assert!(!text.contains("plant-7"), "{text}");
+        }
+    }
+}
+
+#[test]
+fn a_recipe_refuses_urls_that_do_not_fit_its_servers() {
+    for (words, expected) in [
+        ("metered-plant mqtt://a", "add the URL of the destination"),
+        ("metered-cloud mqtt://a mqtt://b", "give only one URL"),
+        (
+            "metered-plant mqtt://a mqtt://up:horse@b",
+            "must not contain a user name",
+        ),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        let mut args = vec!["init", "--prefix", "sites/north", "--recipe"];
+        args.extend(words.split(' '));
+        let refused = said(&bridge(folder.path(), &args));
+        assert!(refused.contains(expected), "{refused}");
+        assert!(!refused.contains("horse"), "{refused}");
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
+    }
+}
+
 #[test]
 fn the_command_that_init_prints_at_a_metered_plant_unpacks_the_bundles_of_that_plant() {
     let [plant, cloud] = [(); 2].map(|()| tempfile::tempdir().unwrap());
@@ -274,15 +335,7 @@ fn the_command_that_init_prints_at_a_metered_plant_unpacks_the_bundles_of_that_p
     assert!(refused.contains("add --prefix"), "{refused}");
     assert_eq!(fs::read_dir(cloud.path()).unwrap().count(), 0);
 
-    let printed = said(&bridge(
-        plant.path(),
-        &["init", "--recipe", "metered-plant"],
-    ));
-    let command = printed.lines().find(|it| it.contains("metered-cloud"));
-    let words = command.expect(&printed).split_whitespace().skip(1);
-    let words: Vec<_> = words.map(|it| it.trim_matches('\'')).collect();
-    let written = bridge(cloud.path(), &words);
-    assert!(written.status.success(), "{}", said(&written));
+    init_metered_pair(plant.path(), cloud.path(), &[]);
 
     let sender = read(plant.path(), "bridge.yaml");
     let value_after = |key: &str| {

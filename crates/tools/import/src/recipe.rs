@@ -25,8 +25,11 @@ pub enum RecipeError {
     )]
     PrefixOfSenderMissing,
     /// There are two URLs, and the recipe has one server.
-    #[error("this recipe reads from its destination, so both URLs have to be the same")]
+    #[error("this recipe reads from its destination, so give only one URL")]
     OneServer,
+    /// There is one URL, and the recipe has two servers.
+    #[error("this recipe has two servers; add the URL of the destination")]
+    DestinationMissing,
 }
 
 /// What the topics of `recipe` begin with: the `chosen` prefix, or else one with the `id` of the bridge, which no
@@ -59,9 +62,7 @@ pub fn from_recipe(recipe: &str, settings: &FirstSettings<'_>) -> Result<String,
     let mut used = recipe.split("session: ").skip(1).map(first_word);
     let source = used.next();
     let destination = used.next();
-    if source == destination && settings.source.url != settings.destination.url {
-        return Err(RecipeError::OneServer);
-    }
+    check_urls(settings, source == destination)?;
     let mut text = String::new();
     let (mut section, mut session) = ("", "");
     for line in recipe.lines() {
@@ -103,16 +104,23 @@ pub fn from_recipe(recipe: &str, settings: &FirstSettings<'_>) -> Result<String,
     Ok(text + &end.finish())
 }
 
+/// A recipe takes no URL, or one for each of its servers. The URL of its only server may be repeated.
+fn check_urls(settings: &FirstSettings<'_>, has_one_server: bool) -> Result<(), RecipeError> {
+    match (&settings.source.url, &settings.destination.url) {
+        (Some(_), None) if !has_one_server => Err(RecipeError::DestinationMissing),
+        (source, Some(_)) if has_one_server && *source != settings.destination.url => {
+            Err(RecipeError::OneServer)
+        }
+        _ => Ok(()),
+    }
+}
+
 fn sample_site(recipe: &str) -> Option<&'static str> {
     SAMPLE_SITES.into_iter().find(|site| recipe.contains(site))
 }
 
 /// Puts `id` in the place of the id of the sample bridge.
 fn with_own_id(line: &str, id: &str) -> String {
-    // The key of a route keeps its name, because the pages of the book use it.
-    if line.trim() == "plant-7:" {
-        return line.to_owned();
-    }
     line.replace(SAMPLE_ID, id)
         .replace(GATEWAY, &format!("${{GATEWAY:-{id}}}"))
 }
