@@ -310,6 +310,10 @@ fn a_recipe_refuses_urls_that_do_not_fit_its_servers() {
         ("metered-plant mqtt://a", "add the URL of the destination"),
         ("metered-cloud mqtt://a mqtt://b", "give only one URL"),
         (
+            "metered-cloud mqtt://a --username u --source-username v",
+            "this recipe has one server",
+        ),
+        (
             "metered-plant mqtt://a mqtt://up:horse@b",
             "must not contain a user name",
         ),

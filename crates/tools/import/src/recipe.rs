@@ -27,6 +27,9 @@ pub enum RecipeError {
     /// There are two URLs, and the recipe has one server.
     #[error("this recipe reads from its destination, so give only one URL")]
     OneServer,
+    /// There are two logins, and the recipe has one server.
+    #[error("this recipe has one server, so leave out the options that begin with --source")]
+    OneLogin,
     /// There is one URL, and the recipe has two servers.
     #[error("this recipe has two servers; add the URL of the destination")]
     DestinationMissing,
@@ -62,7 +65,12 @@ pub fn from_recipe(recipe: &str, settings: &FirstSettings<'_>) -> Result<String,
     let mut used = recipe.split("session: ").skip(1).map(first_word);
     let source = used.next();
     let destination = used.next();
-    check_urls(settings, source == destination)?;
+    let has_one_server = source == destination;
+    check_urls(settings, has_one_server)?;
+    let has_login = |server: &ServerAccess| !server.login().is_empty();
+    if has_one_server && has_login(&settings.source) && has_login(&settings.destination) {
+        return Err(RecipeError::OneLogin);
+    }
     let mut text = String::new();
     let (mut section, mut session) = ("", "");
     for line in recipe.lines() {
