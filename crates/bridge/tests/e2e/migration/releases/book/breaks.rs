@@ -98,6 +98,11 @@ pub(super) const BREAKS: &[Break] = &[
     },
     Break {
         error: None,
+        gain: "a bundle is not lost while no bridge unpacks it",
+        step: "add a subscriber to their topic",
+    },
+    Break {
+        error: None,
         gain: "a loop without MQTT ends by itself",
         step: "remove that header as above",
     },
