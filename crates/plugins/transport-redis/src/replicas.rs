@@ -1,24 +1,38 @@
-//! Reads from `INFO replication` whether a primary has a replica that can confirm entries.
+//! Reads from `INFO replication` whether a primary has a replica that keeps up with it.
 
-/// A replica answers each second. After this many seconds without an answer, it does not count. Redis
-/// has the same default for `min-replicas-max-lag`.
-const MAX_LAG: u64 = 10;
-
-/// Whether `info` lists a replica that follows the primary.
-pub(crate) fn has_running_replica(info: &str) -> bool {
-    let is_unchanged = info.lines().any(|line| line == "master_repl_offset:0");
-    let mut lines = info.lines().filter_map(|line| line.split_once(':'));
-    lines.any(|(name, facts)| name.starts_with("slave") && is_running(facts, is_unchanged))
+/// How far a primary and its fastest replica have come, in bytes of the replication stream.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct ReplicationOffsets {
+    pub(crate) primary: u64,
+    /// `None` if no replica is online.
+    pub(crate) replica: Option<u64>,
 }
 
-/// `is_unchanged` says that the primary has had nothing to replicate so far.
-fn is_running(facts: &str, is_unchanged: bool) -> bool {
+impl ReplicationOffsets {
+    pub(crate) fn parse(info: &str) -> Option<Self> {
+        let mut lines = info.lines().filter_map(|line| line.split_once(':'));
+        let replicas = lines.clone().filter(|(name, _)| name.starts_with("slave"));
+        let replica = replicas.filter_map(|(_, facts)| online_offset(facts)).max();
+        let (_, primary) = lines.find(|(name, _)| *name == "master_repl_offset")?;
+        Some(Self {
+            primary: primary.parse().ok()?,
+            replica,
+        })
+    }
+
+    /// Whether a replica has all that the primary had at an `earlier` time. A replica reports its offset only once
+    /// a second, so it always seems to be behind a busy primary.
+    pub(crate) fn has_caught_up_with(self, earlier: Self) -> bool {
+        self.replica.is_some_and(|offset| offset >= earlier.primary)
+    }
+}
+
+fn online_offset(facts: &str) -> Option<u64> {
     let fact = |name: &str| facts.split(',').find_map(|it| it.strip_prefix(name));
-    let number = |name: &str| fact(name).and_then(|it| it.parse::<u64>().ok());
-    // A new replica is online while it loads the data, and confirms nothing meanwhile.
-    let has_loaded = is_unchanged || number("offset=").is_some_and(|offset| offset > 0);
-    let answers = number("lag=").is_some_and(|lag| lag <= MAX_LAG);
-    fact("state=") == Some("online") && has_loaded && answers
+    if fact("state=")? != "online" {
+        return None;
+    }
+    fact("offset=")?.parse().ok()
 }
 
 #[cfg(test)]
@@ -26,22 +40,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_replica_that_can_confirm_entries_counts() {
-        for (facts, offset, counts) in [
-            ("state=online,offset=0,lag=1", 0, true),
-            ("state=online,offset=98,lag=0", 117, true),
-            ("state=online,offset=0,lag=0", 117, false),
-            ("state=online,offset=98,lag=11", 117, false),
-            ("state=wait_bgsave,offset=0,lag=0", 0, false),
+    fn only_a_replica_that_has_caught_up_counts() {
+        let earlier = ReplicationOffsets::parse("master_repl_offset:100\r\n").unwrap();
+        assert!(!earlier.has_caught_up_with(earlier), "it has no replica");
+        for (facts, counts) in [
+            ("state=online,offset=100,lag=0", true),
+            ("state=online,offset=150,lag=1", true),
+            ("state=online,offset=99,lag=0", false),
+            ("state=online,offset=0,lag=0", false),
+            ("state=wait_bgsave,offset=100,lag=0", false),
         ] {
             let info = format!(
-                "# Replication\r\nrole:master\r\nconnected_slaves:1\r\n\
-                 slave0:ip=::1,port=6380,{facts}\r\nmaster_repl_offset:{offset}\r\n"
+                "role:master\r\nslave0:ip=10.0.0.1,state=online,offset=7,lag=9\r\n\
+                 slave1:ip=10.0.0.2,{facts}\r\nmaster_repl_offset:200\r\n"
             );
-            assert_eq!(has_running_replica(&info), counts, "{info}");
+            let offsets = ReplicationOffsets::parse(&info).unwrap();
+            assert_eq!(offsets.has_caught_up_with(earlier), counts, "{facts}");
         }
-        assert!(!has_running_replica(
-            "role:master\r\nconnected_slaves:0\r\n"
-        ));
     }
 }

@@ -17,14 +17,14 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use crate::connection::{CLUSTER_NODE, RedisConnection};
-use crate::replicas::has_running_replica;
+use crate::replicas::ReplicationOffsets;
 use crate::socket::{describe, unexpected};
 use crate::{RedisSettings, entry};
 
 /// The time between two pings, which find a lost connection while no message is sent.
 const PING: Duration = Duration::from_secs(2);
-/// The time between two questions to a server that has no replica so far.
-const REPLICA_INTERVAL: Duration = Duration::from_secs(10);
+/// The time between two questions to a server while no replica counts. A replica that is further behind does not count.
+const REPLICA_INTERVAL: Duration = Duration::from_millis(1_500);
 /// No setting of Redis limits the size of a value below this.
 const SMALLEST_LIMIT: u64 = 1 << 20;
 /// Calls share a transaction up to this size. Redis serves no other client while it runs. With the
@@ -40,6 +40,8 @@ pub(crate) struct RedisSender {
     has_written: AtomicBool,
     /// When the server was last asked for a replica; `None` if it is not to be asked.
     asked_for_replica: Mutex<Option<Instant>>,
+    /// Its latest answer to that question.
+    offsets: Mutex<Option<ReplicationOffsets>>,
 }
 
 struct WaitingCall {
@@ -67,6 +69,7 @@ impl RedisSender {
             turn: tokio::sync::Mutex::default(),
             has_written: AtomicBool::new(false),
             asked_for_replica: Mutex::default(),
+            offsets: Mutex::default(),
         };
         sender.look_for_replica().await?;
         Ok(sender)
@@ -81,10 +84,17 @@ impl RedisSender {
         }
         let commands = vec![replication_info(), count_confirmations()];
         let replies = self.redis.call_all(commands, 0).await?;
-        if let [info @ Value::BulkString(_), Value::Int(_)] = replies.as_slice() {
-            self.note_replicas(info);
-            *self.asked_for_replica.lock() = Some(Instant::now());
+        let [info @ Value::BulkString(_), Value::Int(_)] = replies.as_slice() else {
+            return Ok(());
+        };
+        self.note_replicas(info);
+        let has_replica = self.offsets.lock().is_some_and(|it| it.replica.is_some());
+        if has_replica && self.redis.replicas.load(Ordering::Relaxed) == 0 {
+            // Only a second answer shows whether the replica keeps up.
+            tokio::time::sleep(REPLICA_INTERVAL).await;
+            self.note_replicas(&self.redis.call(&replication_info()).await?);
         }
+        *self.asked_for_replica.lock() = Some(Instant::now());
         Ok(())
     }
 
@@ -111,7 +121,12 @@ impl RedisSender {
         let count = match reply {
             Value::Int(count) => usize::try_from(*count).unwrap_or_default(),
             Value::BulkString(info) => {
-                usize::from(has_running_replica(&String::from_utf8_lossy(info)))
+                let Some(offsets) = ReplicationOffsets::parse(&String::from_utf8_lossy(info))
+                else {
+                    return;
+                };
+                let earlier = self.offsets.lock().replace(offsets).unwrap_or(offsets);
+                usize::from(offsets.has_caught_up_with(earlier))
             }
             _ => 0,
         };

@@ -138,7 +138,7 @@ async fn replicated() -> (RedisServer, RedisServer) {
 
 #[tokio::test]
 async fn i43_by_default_an_entry_is_delivered_only_when_a_running_replica_has_it() {
-    let (primary, mut replica) = replicated().await;
+    let (primary, replica) = replicated().await;
     let session = format!("url: '{}', answer_timeout: 4s", primary.destination().0);
     let site = ConformanceSetup::sending(executable(), &session, "max_attempts: 1").await;
     site.publish(numbers(0..1)).await;
@@ -147,10 +147,10 @@ async fn i43_by_default_an_entry_is_delivered_only_when_a_running_replica_has_it
     replica.set_halted(true);
     site.publish(numbers(1..2)).await;
     logs(&site, "only 0 of 1 replicas").await;
-    // A replica that is gone does not stop the delivery.
-    replica.kill().await;
+    // A replica that stays behind costs one repeat, and does not stop the delivery.
     site.until(|ledger| ledger.delivered == 2 && ledger.dead_letters == 0)
         .await;
+    assert_eq!(primary.call("XLEN numbers").await, 3);
 }
 
 #[tokio::test]
