@@ -17,6 +17,8 @@ pub(crate) fn names_a_secret(key: &str) -> bool {
         "properties",
         "query",
         "access_key",
+        "accesskey",
+        "accountkey",
     ]
     .iter()
     .any(|word| key.contains(word))

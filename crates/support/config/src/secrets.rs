@@ -155,7 +155,7 @@ fn contains_a_secret(text: &str) -> bool {
     let has_login =
         words.any(|word| word.contains(':') && word.contains('@')) || lower.contains("password=");
     let has_pair = text
-        .split(|it: char| it.is_whitespace() || it == ',')
+        .split(|it: char| it.is_whitespace() || matches!(it, ',' | ';'))
         .any(|word| {
             let name = word.split_once([':', '=']).map(|(name, _)| name);
             name.is_some_and(|name| !name.contains("${") && names_a_secret(name))

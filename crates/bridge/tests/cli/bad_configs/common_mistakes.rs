@@ -199,6 +199,17 @@ fn a_secret_in_the_place_of_its_file_is_not_shown() {
     }
 }
 
+/// `check` itself asserts that `hunter2` is not shown.
+#[test]
+fn a_connection_string_or_a_private_key_in_the_wrong_field_is_not_shown() {
+    let string = "HostName=x.example.com;DeviceId=d;SharedAccessKey=hunter2=";
+    let said = refused([("a URL", with("mqtt://localhost:1884", string))]);
+    assert!(said.contains("url"), "{said}");
+    let key = r#""-----BEGIN PRIVATE KEY-----\nhunter2\n-----END PRIVATE KEY-----\n""#;
+    let said = refused_login(&format!("tls: {{ cert_file: a.pem, key_file: {key} }}"));
+    assert!(said.contains("key_file"), "{said}");
+}
+
 #[test]
 fn a_password_that_breaks_the_yaml_gets_quotes_as_its_remedy() {
     for line in [
