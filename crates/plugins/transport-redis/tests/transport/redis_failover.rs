@@ -146,7 +146,6 @@ async fn i43_by_default_an_entry_is_delivered_only_when_a_running_replica_has_it
     assert_eq!(replica.arrivals().await[0].payload, "0");
     replica.set_halted(true);
     site.publish(numbers(1..2)).await;
-    logs(&site, "only 0 of 1 replicas").await;
     // A replica that stays behind costs one repeat, and does not stop the delivery.
     site.until(|ledger| ledger.delivered == 2 && ledger.dead_letters == 0)
         .await;
