@@ -464,7 +464,9 @@ paths:
         example: not_authorized
       - name: entry
         in: query
-        description: Only these dead letters or waiting messages, with commas between their entry ids.
+        description: >-
+          Only these dead letters or waiting messages, with commas between their entry
+          ids.
         required: false
         schema:
           type: string
@@ -614,7 +616,9 @@ paths:
         example: not_authorized
       - name: entry
         in: query
-        description: Only these dead letters or waiting messages, with commas between their entry ids.
+        description: >-
+          Only these dead letters or waiting messages, with commas between their entry
+          ids.
         required: false
         schema:
           type: string
@@ -746,7 +750,9 @@ paths:
         example: not_authorized
       - name: entry
         in: query
-        description: Only these dead letters or waiting messages, with commas between their entry ids.
+        description: >-
+          Only these dead letters or waiting messages, with commas between their entry
+          ids.
         required: false
         schema:
           type: string
@@ -969,7 +975,9 @@ paths:
         example: not_authorized
       - name: entry
         in: query
-        description: Only these dead letters or waiting messages, with commas between their entry ids.
+        description: >-
+          Only these dead letters or waiting messages, with commas between their entry
+          ids.
         required: false
         schema:
           type: string
@@ -1331,7 +1339,9 @@ paths:
         example: not_authorized
       - name: entry
         in: query
-        description: Only these dead letters or waiting messages, with commas between their entry ids.
+        description: >-
+          Only these dead letters or waiting messages, with commas between their entry
+          ids.
         required: false
         schema:
           type: string
@@ -1518,7 +1528,9 @@ paths:
         example: not_authorized
       - name: entry
         in: query
-        description: Only these dead letters or waiting messages, with commas between their entry ids.
+        description: >-
+          Only these dead letters or waiting messages, with commas between their entry
+          ids.
         required: false
         schema:
           type: string
@@ -2202,7 +2214,9 @@ paths:
         example: not_authorized
       - name: entry
         in: query
-        description: Only these dead letters or waiting messages, with commas between their entry ids.
+        description: >-
+          Only these dead letters or waiting messages, with commas between their entry
+          ids.
         required: false
         schema:
           type: string
@@ -4271,7 +4285,9 @@ components:
           type:
           - string
           - "null"
-          description: Only these dead letters or waiting messages, with commas between their entry ids.
+          description: >-
+            Only these dead letters or waiting messages, with commas between their entry
+            ids.
         id:
           type:
           - string
@@ -4454,7 +4470,9 @@ components:
           type:
           - string
           - "null"
-          description: The message id of the received message that it was made from, if that differs from `id`.
+          description: >-
+            The message id of the received message that it was made from, if that differs
+            from `id`.
         payload_b3sum_start:
           type:
           - string
@@ -4535,7 +4553,9 @@ components:
           description: "With `steps`: what the present steps make of it, at each binding that takes it."
         id:
           type: string
-          description: Its message id. The messages that were made from it have this `id` or `original_id`.
+          description: >-
+            Its message id. The messages that were made from it have this `id` or
+            `original_id`.
         payload:
           type: string
           description: The payload in base64.
