@@ -136,7 +136,7 @@ fn mask_key(entry: &mut MapEntry, secret: bool, found: &mut Vec<Range<usize>>) {
     entry.key = format!("{kept}{MASK}");
 }
 
-/// Whether a text is a URL with credentials, or has a word such as `token:abc`.
+/// Whether a text is a URL with credentials or a private key, or has a word such as `token:abc`.
 fn contains_a_secret(text: &str) -> bool {
     let lower = text.to_ascii_lowercase();
     // The path of a webhook is often its password.
@@ -160,7 +160,8 @@ fn contains_a_secret(text: &str) -> bool {
             let name = word.split_once([':', '=']).map(|(name, _)| name);
             name.is_some_and(|name| !name.contains("${") && names_a_secret(name))
         });
-    has_login || has_pair || has_url && (text.contains('?') || has_long_path)
+    let has_secret_url = has_url && (text.contains('?') || has_long_path);
+    has_login || has_pair || has_secret_url || text.contains("PRIVATE KEY-----")
 }
 
 /// Whether an HTTP header contains credentials, according to its name.
