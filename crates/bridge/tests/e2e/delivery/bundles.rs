@@ -169,7 +169,8 @@ async fn i43_bundles_wait_in_the_queue_until_the_bridge_that_unpacks_them_has_st
     let mut subscriber = subscriber(home.port()).await;
     // One topic, because only each topic keeps its order after a long refusal.
     let reading = |number: usize| RawPublish::new("sensors/a", number.to_string());
-    let sent = [reading(0), reading(1).qos(2), reading(2).retained()];
+    // Mosquitto forwards QoS 2 only at its PUBREL, so a later message of QoS 1 would pass it.
+    let sent = [reading(0), reading(1).retained(), reading(2).qos(2)];
     publish(plant.port(), sent).await;
 
     near.until_status("start the bridge that unpacks").await;
