@@ -425,5 +425,6 @@ async fn i08_with_strict_order_a_bounded_queue_with_a_slow_consumer_keeps_each_k
         numbers.sort_by_key(|n| n % 10);
     }
     assert_eq!(arrived, expected);
-    assert!(site.bridge.output().contains("a queue is full"));
+    let was_full = site.bridge.output().contains("address_unavailable");
+    assert!(was_full, "the queue has refused no message");
 }

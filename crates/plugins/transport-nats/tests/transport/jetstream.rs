@@ -156,7 +156,8 @@ async fn i35_forbidden_silent_and_impossible_subjects_cost_only_themselves() {
         "it has waited for `answer_timeout`"
     );
     assert_eq!(nats.arrivals().await.len(), 598);
-    assert!(site.bridge.output().contains("Permissions Violation"));
+    let found = site.api("GET", "messages?topic=denied-1").await.to_string();
+    assert!(found.contains("Permissions Violation"), "{found}");
     assert!(
         !site.bridge.output().contains("session_connection_lost"),
         "I01"
