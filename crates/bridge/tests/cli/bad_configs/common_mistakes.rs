@@ -206,7 +206,9 @@ fn a_connection_string_or_a_private_key_in_the_wrong_field_is_not_shown() {
     let said = refused([("a URL", with("mqtt://localhost:1884", string))]);
     assert!(said.contains("url"), "{said}");
     let key = r#""-----BEGIN PRIVATE KEY-----\nhunter2\n-----END PRIVATE KEY-----\n""#;
-    let said = refused_login(&format!("tls: {{ certificate_file: a.pem, key_file: {key} }}"));
+    let said = refused_login(&format!(
+        "tls: {{ certificate_file: a.pem, key_file: {key} }}"
+    ));
     assert!(said.contains("key_file"), "{said}");
 }
 
