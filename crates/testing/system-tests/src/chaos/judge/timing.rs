@@ -85,7 +85,7 @@ pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judg
         .filter(|fault| fault.kind.is_outage() && !fault.node.is_bridge());
     for outage in outages {
         // With two bridges, one report is enough. So each of them has to be running.
-        let from = noticeable_from(outage, history) + REPORT + plan.short_slack();
+        let from = noticeable_from(outage, plan.profile, history) + REPORT + plan.short_slack();
         let until = from + Duration::from_secs(3);
         let away = |fault: &TimedFault| {
             (fault.node.is_bridge() || fault.node == Node::Database && fault != outage)
@@ -113,12 +113,15 @@ pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judg
 
 /// From when the bridge can notice `outage`. A silent line or a halted server does not tell that it is gone,
 /// and a paused binding sends nothing that could stay unanswered. The pause is the condition until it ends.
-fn noticeable_from(outage: &TimedFault, history: &RunHistory) -> Duration {
+fn noticeable_from(outage: &TimedFault, profile: Profile, history: &RunHistory) -> Duration {
     let mut earlier = history.faults.iter().filter(|it| it.start <= outage.start);
     let pause = earlier
         .clone()
         .find(|it| it.kind == FaultKind::Pause && outage.start < it.end);
-    let is_silent = outage.kind == FaultKind::Halt
+    // These have no lasting connection whose end could show the outage.
+    let needs_request = matches!(profile, Profile::Http | Profile::S3);
+    let is_silent = needs_request
+        || outage.kind == FaultKind::Halt
         || earlier.any(|it| it.kind == FaultKind::HalfOpen && it.node == outage.node);
     match pause {
         Some(pause) if is_silent && outage.node == Node::Cloud => pause.end,
