@@ -446,13 +446,7 @@ impl BindingFacts<'_> {
             let summary =
                 format!("{BINDINGS} retries messages that destination {session} has refused");
             let symptom = Symptom::new(Type::MessagesDeferred, summary).of_session(session);
-            with_cause(
-                symptom,
-                activity.last_deferral.map(|reason| match reason {
-                    Reason::SuspectedTooLarge => format!("{reason} ({TOO_LARGE})"),
-                    _ => reason.to_string(),
-                }),
-            )
+            with_cause(symptom, self.deferral_cause())
         });
         let dead_letters = (self.usage.dead_letters.entries > 0).then(|| {
             let latest = activity.last_dead_letter;
@@ -485,6 +479,19 @@ impl BindingFacts<'_> {
                 .because("there is no memory for more keys; raise limits.memory")
         });
         [deferred, dead_letters, dropped, damaged, unreplaced]
+    }
+
+    /// The log leaves out the text of the destination, so only this cause shows it.
+    fn deferral_cause(&self) -> Option<String> {
+        let activity = &self.lane.activity;
+        let reason = activity.last_deferral?;
+        Some(match &activity.deferring_refusal {
+            _ if reason == Reason::SuspectedTooLarge => format!("{reason} ({TOO_LARGE})"),
+            Some(refusal) if refusal.reason == reason && refusal.reason_string.is_some() => {
+                refusal.to_string()
+            }
+            _ => reason.to_string(),
+        })
     }
 
     fn ago(&self, time: Duration) -> Timestamp {

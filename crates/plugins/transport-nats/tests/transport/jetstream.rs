@@ -156,8 +156,16 @@ async fn i35_forbidden_silent_and_impossible_subjects_cost_only_themselves() {
         "it has waited for `answer_timeout`"
     );
     assert_eq!(nats.arrivals().await.len(), 598);
-    let found = site.api("GET", "messages?topic=denied-1").await.to_string();
-    assert!(found.contains("Permissions Violation"), "{found}");
+    site.publish([RawPublish::new("denied-again", "bad")]).await;
+    wait_for(
+        "a condition has the text of the server",
+        TIMEOUT,
+        async || {
+            let conditions = site.api("GET", "conditions").await.to_string();
+            conditions.contains("Permissions Violation").then_some(())
+        },
+    )
+    .await;
     assert!(
         !site.bridge.output().contains("session_connection_lost"),
         "I01"

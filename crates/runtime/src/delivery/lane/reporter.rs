@@ -103,6 +103,8 @@ pub(crate) struct LaneActivity {
     /// Consecutive messages on which a step has failed. The destination has not seen them.
     pub(crate) step_failures: Option<Refusals>,
     pub(crate) last_deferral: Option<Reason>,
+    /// The latest refusal that has deferred a message, with the text of the destination.
+    pub(crate) deferring_refusal: Option<Refusals>,
     pub(crate) last_dead_letter: Option<Reason>,
     /// The policy of the latest dropped message, with the monotonic time.
     pub(crate) last_drop: Option<(DropPolicy, Duration)>,
@@ -529,6 +531,8 @@ impl Reporter {
         time: &AgeTracker,
     ) {
         self.refused(reason, reason_string, time);
+        let activity = &mut self.activity;
+        activity.deferring_refusal.clone_from(&activity.refusals);
         warn_once!(
             self, entry, reason, time,
             event = "deferred",
