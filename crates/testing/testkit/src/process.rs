@@ -171,7 +171,20 @@ impl BridgeProcess {
     /// # Panics
     /// If the monitor does not answer with metrics.
     pub async fn metrics(&self) -> ScrapedMetrics {
-        let answer = self.get("/metrics").await.expect("the monitor answers");
+        // The monitor waits this long for a request. A test with many scenarios on one thread can take longer to
+        // send it, and then asks again.
+        const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+        let began = Instant::now();
+        let answer = match self.get("/metrics").await {
+            Err(error)
+                if error.kind() == std::io::ErrorKind::Other
+                    && began.elapsed() >= REQUEST_TIMEOUT =>
+            {
+                self.get("/metrics").await
+            }
+            answer => answer,
+        };
+        let answer = answer.expect("the monitor answers");
         assert_eq!(answer.status, 200, "{}", answer.body);
         ScrapedMetrics::parse(&answer.body).unwrap_or_else(|line| panic!("not a metric: {line:?}"))
     }
@@ -277,7 +290,7 @@ impl BridgeProcess {
         let tasks = self
             .pid()
             .and_then(|pid| fs::read_dir(format!("/proc/{pid}/task")).ok());
-        let began = std::time::Instant::now();
+        let began = Instant::now();
         let busy = |stat: String| stat.contains("(log) R") || stat.contains("(log) D");
         for task in tasks.into_iter().flatten().flatten() {
             while fs::read_to_string(task.path().join("stat")).is_ok_and(busy)

@@ -5,7 +5,7 @@ use std::sync::Mutex;
 
 use bridge_runtime::{ConditionType, Severity};
 use bridge_testkit::browser::{Browser, ENTER};
-use bridge_testkit::{BridgeProcess, Prometheus, ScrapedMetrics, TestConfig, wait_for};
+use bridge_testkit::{BridgeProcess, Prometheus, TestConfig, wait_for};
 use serde_json::Value;
 
 use crate::fixture::{AdminClient, BRIDGE, TIMEOUT, TOKEN};
@@ -100,10 +100,9 @@ impl Views {
             let log = bridge.stderr();
             let is_logged = |line: &str| line.contains("condition_began") && line.contains(summary);
             (is_ready_shown && log.lines().any(is_logged)).then_some(())?;
-            // All scenarios share one task. On a busy machine, a request can miss the five seconds of the monitor.
-            let metrics = bridge.get("/metrics").await.ok()?;
-            let counted = ScrapedMetrics::parse(&metrics.body)
-                .unwrap()
+            let counted = bridge
+                .metrics()
+                .await
                 .whole("bridge_conditions", &[("type", kind.as_str())]);
             let status = command(bridge, &["status"]).await?;
             (counted == Some(1)
