@@ -97,6 +97,7 @@ async fn shop(
     ];
     let steps = format!("      - {step}\n    bindings:");
     let text = block("README.md", "yaml").replace("    bindings:", &steps);
+    let text = format!("{text}admin: {{ listen: \"127.0.0.1:8080\", token: {TOKEN} }}\n");
     let recipe = Recipe::deployed(PROGRAM, text, &ports, deployment, (admin.port(), TOKEN)).await;
     let page = PageDriver::at_url(&format!("http://127.0.0.1:{}/", admin.port())).await;
     page.log_in(TOKEN).await;
