@@ -418,6 +418,7 @@ async fn i08_with_strict_order_a_bounded_queue_with_a_slow_consumer_keeps_each_k
     site.publish((0..COUNT).map(message)).await;
     site.until(|ledger| ledger.queued == u64::from(COUNT)).await;
     site.pause(false).await;
+    has_condition(&site, "a queue is full").await;
     let output = client.run(&format!("read-slowly small {COUNT}"), "").await;
     let mut arrived: Vec<u32> = output.lines().map(|it| it.parse().unwrap()).collect();
     let mut expected: Vec<_> = (0..COUNT).collect();
@@ -425,6 +426,4 @@ async fn i08_with_strict_order_a_bounded_queue_with_a_slow_consumer_keeps_each_k
         numbers.sort_by_key(|n| n % 10);
     }
     assert_eq!(arrived, expected);
-    let was_full = site.bridge.output().contains("address_unavailable");
-    assert!(was_full, "the queue has refused no message");
 }

@@ -491,6 +491,19 @@ fn an_outage_behind_a_silent_line_has_to_be_reported_once_the_pause_ends() {
 }
 
 #[test]
+fn an_outage_that_only_a_request_shows_has_to_be_reported_once_the_pause_ends() {
+    for profile in ["http", "s3"] {
+        let is_unreported = |pause: &str| {
+            let plan = format!("profile {profile}\n{pause}\nat 2s for 20s cut cloud");
+            failures(&plan, |_| {}).contains(&Anomaly::Unreported)
+        };
+        assert!(!is_unreported("at 0s for 22s pause bridge"), "{profile}");
+        assert!(is_unreported("at 0s for 3s pause bridge"), "{profile}");
+        assert!(is_unreported("at 3s for 19s pause bridge"), "{profile}");
+    }
+}
+
+#[test]
 fn a_message_that_is_published_and_delivered_during_a_pause_is_a_failure() {
     let paused = |until, resumed| {
         move |history: &mut RunHistory| {
