@@ -167,20 +167,20 @@ async fn i43_bundles_wait_in_the_queue_until_the_bridge_that_unpacks_them_has_st
     let config = TestConfig::between(plant.url(), cloud.url()).binding(BATCH);
     let near = Bridge::start(&config).await;
     let mut subscriber = subscriber(home.port()).await;
-    // One topic, because only each topic keeps its order after a long refusal.
-    let reading = |number: usize| RawPublish::new("sensors/a", number.to_string());
+    let retained = numbered(48..49).map(RawPublish::retained);
     // Mosquitto forwards QoS 2 only at its PUBREL, so a later message of QoS 1 would pass it.
-    let sent = [reading(0), reading(1).retained(), reading(2).qos(2)];
+    let exactly_once = numbered(49..50).map(|it| it.qos(2));
+    let sent = numbered(0..48).chain(retained).chain(exactly_once);
     publish(plant.port(), sent).await;
 
     near.until_status("start the bridge that unpacks").await;
-    let ledger = near.until("all are queued", |it| it.queued == 3).await;
+    let ledger = near.until("all are queued", |it| it.queued == 50).await;
     assert_eq!((ledger.delivered, ledger.dead_letters), (0, 0), "{ledger}");
 
     let _far = unpacker(TestConfig::between(cloud.url(), home.url())).await;
-    expect_in_order(&mut subscriber, 0..3).await;
-    let ledger = near.drained(3).await;
-    assert_eq!((ledger.delivered, ledger.dead_letters), (3, 0), "{ledger}");
+    expect_in_order(&mut subscriber, 0..50).await;
+    let ledger = near.drained(50).await;
+    assert_eq!((ledger.delivered, ledger.dead_letters), (50, 0), "{ledger}");
     near.until_metric("bridge_conditions", &[], 0).await;
 }
 

@@ -7,7 +7,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use bridge_core::{MessageId, Reason, Topic, Unanswered};
+use bridge_core::{MessageId, Reason, ReasonCode, Topic, Unanswered};
 
 use super::breaker::{BindingHold, BypassedMessage};
 use super::{LinkTracker, PolicySettings, Reconnected, SendWindow};
@@ -247,6 +247,11 @@ impl DestinationFault {
             detail,
             retry_after: None,
         }
+    }
+
+    /// Whether nobody subscribes to the bundles of the binding. Only a bundle waits after this code.
+    pub(crate) fn refuses_bundles(&self) -> bool {
+        self.reason == Reason::Broker(ReasonCode::NO_MATCHING_SUBSCRIBERS)
     }
 
     /// Whether the address of the message is missing or forbidden.

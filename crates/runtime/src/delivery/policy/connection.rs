@@ -221,6 +221,15 @@ impl Blame for ConnectionBlame {
         }
         let (key, offer, now, settings) = (&attempt.key, attempt.offer, cx.now(), cx.settings);
         let window = &mut *cx.window;
+        if fault.refuses_bundles() {
+            // No other key could pass, so the whole lane waits and keeps its order.
+            if offer.round == window.round() {
+                let refusals = window.shrink(key, now);
+                window.pause(now + settings.overload_delay(refusals));
+            }
+            let at = Some(window.retry_at());
+            return BlameDecision::Retry { key: None, at };
+        }
         // A refusal says nothing about the other keys if its key already waits, or if the key is
         // refused again and again while others are accepted.
         let is_repeated = offer.was_parked
@@ -445,5 +454,24 @@ mod tests {
             matches!(decision, BlameDecision::Retry { key: Some(_), .. })
         });
         assert_eq!(decisions, [false, false, true]);
+    }
+
+    #[test]
+    fn i08_bundles_without_a_subscriber_wait_together_and_ever_longer() {
+        let nobody = Reason::Broker(ReasonCode::NO_MATCHING_SUBSCRIBERS);
+        let fault = DestinationFault::new(FaultKind::Overload, nobody, None);
+        let mut fixture = fixture();
+        let (mut now, mut attempts) = (Duration::ZERO, 0);
+        while now < Duration::from_hours(1) {
+            fixture.advance_to(u64::try_from(now.as_millis()).unwrap());
+            let mut attempt = fixture.offer("a", OfferKind::Pipelined);
+            let decision = fixture.fault(&mut attempt, &fault);
+            let BlameDecision::Retry { key: None, at } = decision else {
+                panic!("{decision:?} after {now:?}");
+            };
+            now = at.unwrap();
+            attempts += 1;
+            assert!(attempts < 300, "{attempts} attempts within {now:?}");
+        }
     }
 }
