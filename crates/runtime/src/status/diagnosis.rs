@@ -483,14 +483,11 @@ impl BindingFacts<'_> {
 
     /// The log leaves out the text of the destination, so only this cause shows it.
     fn deferral_cause(&self) -> Option<String> {
-        let activity = &self.lane.activity;
-        let reason = activity.last_deferral?;
-        Some(match &activity.deferring_refusal {
-            _ if reason == Reason::SuspectedTooLarge => format!("{reason} ({TOO_LARGE})"),
-            Some(refusal) if refusal.reason == reason && refusal.reason_string.is_some() => {
-                refusal.to_string()
-            }
-            _ => reason.to_string(),
+        let refusal = self.lane.activity.last_deferral.as_ref()?;
+        Some(match (refusal.reason, &refusal.reason_string) {
+            (Reason::SuspectedTooLarge, _) => format!("{} ({TOO_LARGE})", refusal.reason),
+            (_, Some(_)) => refusal.to_string(),
+            (reason, None) => reason.to_string(),
         })
     }
 

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 use std::time::Duration;
 
 use bridge_core::{Clock, ManualClock, Reason, ReasonCode, Timestamp, View};
-use bridge_runtime::DeliveryMode;
+use bridge_runtime::{ConditionType, DeliveryMode};
 use bridge_runtime_fixture::{Fixture, Setup, SinkReply, wait_until};
 use bridge_testkit::TokioClock;
 use tokio::time::sleep;
@@ -169,6 +169,32 @@ async fn i08_deferred_messages_go_before_the_queue_on_a_new_connection() {
     wait_until("all", || fixture.sink().accepted().len() == 20).await;
     assert_eq!(fixture.sink().accepted(), (0..20).collect::<Vec<_>>());
     fixture.ledger_balances(0).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn i32_the_condition_of_deferred_messages_has_its_cause_also_after_a_restart() {
+    let clock = clock();
+    let setup = || Setup::new(DeliveryMode::StoreAndForward).clock(&clock);
+    let fixture = setup().start();
+    deny(&fixture);
+    fixture.source.arrive("denied");
+    fixture.acknowledges(1).await;
+    fixture.go_live().await;
+    fixture.waits(0, (0, 1, 0)).await;
+    wait_until("quiet", || fixture.binding(0).open == 0).await;
+    let (_, data, _) = fixture.stop().await;
+
+    let fixture = setup().data(data).start();
+    deny(&fixture);
+    fixture.sink().connect();
+    wait_until("the cause has the text of the broker", || {
+        let conditions = fixture.runtime.overview().check().conditions;
+        let mut deferred = conditions.iter();
+        deferred.any(|it| {
+            it.kind == ConditionType::MessagesDeferred && it.to_string().contains("because")
+        })
+    })
+    .await;
 }
 
 #[tokio::test(start_paused = true)]

@@ -102,9 +102,8 @@ pub(crate) struct LaneActivity {
     pub(crate) refusals: Option<Refusals>,
     /// Consecutive messages on which a step has failed. The destination has not seen them.
     pub(crate) step_failures: Option<Refusals>,
-    pub(crate) last_deferral: Option<Reason>,
-    /// The latest refusal that has deferred a message, with the text of the destination.
-    pub(crate) deferring_refusal: Option<Refusals>,
+    /// The latest refusal of a message that is deferred, with the text of the destination.
+    pub(crate) last_deferral: Option<Refusals>,
     pub(crate) last_dead_letter: Option<Reason>,
     /// The policy of the latest dropped message, with the monotonic time.
     pub(crate) last_drop: Option<(DropPolicy, Duration)>,
@@ -531,8 +530,7 @@ impl Reporter {
         time: &AgeTracker,
     ) {
         self.refused(reason, reason_string, time);
-        let activity = &mut self.activity;
-        activity.deferring_refusal.clone_from(&activity.refusals);
+        self.note_deferral(reason, reason_string, time);
         warn_once!(
             self, entry, reason, time,
             event = "deferred",
@@ -548,6 +546,22 @@ impl Reporter {
     /// A message is about to be deferred behind older ones of its key, without an offer.
     pub(super) fn deferring_behind(&mut self, reason: Reason, time: &AgeTracker) {
         self.refused(reason, None, time);
+        let known = self.activity.last_deferral.as_ref();
+        if known.is_none_or(|it| it.reason != reason) {
+            self.note_deferral(reason, None, time);
+        }
+    }
+
+    /// Records why messages are deferred.
+    pub(super) fn note_deferral(
+        &mut self,
+        reason: Reason,
+        reason_string: Option<&str>,
+        time: &AgeTracker,
+    ) {
+        let now = time.now().wall;
+        let text = reason_string.map(str::to_owned);
+        self.activity.last_deferral = Some(Refusals::with_refusal(None, reason, text, now, now));
     }
 
     /// The store has moved a message to the deferred ones.
@@ -559,7 +573,6 @@ impl Reporter {
     ) {
         self.config.metrics.deferred.inc();
         self.activity.verdicts += 1;
-        self.activity.last_deferral = Some(reason);
         if self.config.taps.are_open() {
             let age = time.age(message.arrived());
             self.config.show(

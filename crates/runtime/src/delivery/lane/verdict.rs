@@ -577,6 +577,10 @@ impl Lane {
         info.attempts = info.attempts.saturating_add(offered.into());
         let change = if before.is_some() {
             self.reporter.watchers().refused(entry.key());
+            if offered {
+                self.reporter
+                    .note_deferral(reason, reason_string.as_deref(), &self.time);
+            }
             DeferralChange::Refused(entry.message.clone())
         } else {
             if offered {
