@@ -1,6 +1,5 @@
 //! Makes a message of a request, and answers when all bindings have settled it (I07).
 
-use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -23,26 +22,18 @@ use parking_lot::{Mutex, MutexGuard};
 use percent_encoding::percent_decode_str;
 use serde_json::json;
 use subtle::ConstantTimeEq as _;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
-use tokio::task::spawn_blocking;
+use tokio::sync::{mpsc, oneshot};
+use tokio::task::yield_now;
 use tokio::time::{Instant, timeout, timeout_at};
 use tracing::warn;
 
-use crate::encoding::ContentCoding;
+use crate::body_memory::{BodyMemory, BodyPools};
+use crate::encoding::{ContentCoding, DECODER_MEMORY};
 use crate::headers::is_of_the_message;
 use crate::idempotency::{KeyedRequest, KnownKeys};
 use crate::login::{ExpectedSecret, authorization};
 use crate::settings::HttpSettings;
 use crate::signature::{SignatureError, SignatureSettings};
-
-/// Each of the two pools of memory for bodies on their way into the inbox has this many parts.
-const BODY_PARTS: u32 = 4_096;
-/// A body of this size needs none of that memory: the number of connections limits such bodies. So
-/// slow clients with large bodies do not delay small ones.
-const SMALL_BODY: usize = 8 << 10;
-/// Bodies up to this size share the first pool, and larger ones the second. So a large body does not delay ordinary
-/// ones. A body whose size is not known begins in the first pool, and leaves it when it gets its part of the second.
-const ORDINARY_BODY: u64 = 4 << 20;
 
 /// The status of a request that is not accepted, and the explanation for its client.
 type Declined = (StatusCode, &'static str);
@@ -69,6 +60,10 @@ const UNKNOWN_ENCODING: Declined = (
     StatusCode::UNSUPPORTED_MEDIA_TYPE,
     "the Content-Encoding has to be one of gzip, deflate and identity",
 );
+const NO_MEMORY: Declined = (
+    StatusCode::SERVICE_UNAVAILABLE,
+    "other requests use the memory for bodies; send it again",
+);
 const NO_SECRET: Declined = (
     StatusCode::SERVICE_UNAVAILABLE,
     "the bridge cannot use the file with its token, password or secret",
@@ -87,15 +82,7 @@ pub(crate) struct HttpEndpoint {
     saves: mpsc::Sender<SaveRequest>,
     /// The largest body in bytes, before and after it is decoded.
     body_limit: u64,
-    bodies: Arc<Semaphore>,
-    large_bodies: Arc<Semaphore>,
-}
-
-/// What one request has of the two pools.
-enum BodyMemory {
-    None,
-    Ordinary { _permit: OwnedSemaphorePermit },
-    Large { _permit: OwnedSemaphorePermit },
+    bodies: BodyPools,
 }
 
 impl HttpEndpoint {
@@ -120,8 +107,7 @@ impl HttpEndpoint {
             has_logged_origin: AtomicBool::new(false),
             keys: Mutex::new(keys),
             saves,
-            bodies: Arc::new(Semaphore::new(BODY_PARTS as usize)),
-            large_bodies: Arc::new(Semaphore::new(BODY_PARTS as usize)),
+            bodies: BodyPools::default(),
         }
     }
 
@@ -184,8 +170,8 @@ impl HttpEndpoint {
         }
         let topic = self.topic(head.uri.path())?;
         let coding = ContentCoding::take_from(&mut head.headers).map_err(|_| UNKNOWN_ENCODING)?;
-        let decoded_size = coding.map_or(0, |_| self.body_limit);
-        let (mut payload, mut memory) = self.read(body, slot, decoded_size).await?;
+        let mut memory = self.bodies.begin(body.size_hint().lower());
+        let mut payload = self.read(body, slot, &mut memory).await?;
         let signature = self.settings.options.signature.as_ref();
         if let Some(signature) = signature {
             self.check_signature(signature, &head, &payload, peer)
@@ -196,7 +182,7 @@ impl HttpEndpoint {
         // From here on the client waits for the bridge.
         slot.inspect(|slot| slot.protect());
         if let Some(coding) = coding {
-            (payload, memory) = self.decode(coding, payload, memory).await?;
+            payload = self.decode(coding, payload, &mut memory).await?;
         }
         let time_limit = self.settings.options.settle_timeout;
         let message = message(&head, topic, payload);
@@ -346,19 +332,14 @@ impl HttpEndpoint {
         is_taken.then_some(topic).ok_or(NO_ROUTE)
     }
 
-    /// Reads a body. Unless it is small, also returns its part of the memory for all bodies, with `more` bytes
-    /// for the decoded body.
     async fn read(
         &self,
         mut body: RequestBody,
         slot: Option<&ConnectionSlot>,
-        more: u64,
-    ) -> Result<(Bytes, BodyMemory), Declined> {
+        memory: &mut BodyMemory<'_>,
+    ) -> Result<Bytes, Declined> {
         let limit = self.body_limit;
-        let largest = body.size_hint().upper().unwrap_or(limit);
-        let is_known_to_be_large = body.size_hint().lower() > ORDINARY_BODY;
         let mut payload = Vec::new();
-        let mut memory = BodyMemory::None;
         let (mut deadline, mut renewed_at) = (Instant::now() + self.settings.answer_timeout, 0);
         while body
             .size_hint()
@@ -368,22 +349,12 @@ impl HttpEndpoint {
         {
             let frame = timeout_at(deadline, body.frame()).await;
             let Some(frame) = frame.map_err(|_| TOO_SLOW)? else {
-                return Ok((payload.into_boxed_slice().into(), memory));
+                return Ok(payload.into_boxed_slice().into());
             };
             let frame = frame.map_err(|_| (StatusCode::BAD_REQUEST, "the body is incomplete"))?;
             let data = frame.into_data().unwrap_or_default();
-            let size = payload.len() + data.len();
             let waits_since = Instant::now();
-            if size > SMALL_BODY {
-                if is_known_to_be_large || size as u64 > ORDINARY_BODY {
-                    memory = self
-                        .reserve_large(memory, largest.saturating_add(more))
-                        .await?;
-                } else {
-                    let bytes = largest.min(ORDINARY_BODY) + more.min(ORDINARY_BODY);
-                    memory = self.reserve_ordinary(memory, bytes).await?;
-                }
-            }
+            self.reserve(memory, payload.len() + data.len()).await?;
             deadline += waits_since.elapsed();
             payload.extend_from_slice(&data);
             if payload.len() >= renewed_at + MIN_PROGRESS {
@@ -395,66 +366,36 @@ impl HttpEndpoint {
         Err(TOO_LARGE)
     }
 
-    /// Decodes a body. Only the result shows its size, so a large result is decoded again when it has its memory.
+    /// Decodes a body. This can take seconds, so other tasks run between the steps (I28).
     async fn decode(
         &self,
         coding: ContentCoding,
         body: Bytes,
-        memory: BodyMemory,
-    ) -> Result<(Bytes, BodyMemory), Declined> {
-        let declined = |error: io::Error| match error.kind() {
-            io::ErrorKind::FileTooLarge => TOO_LARGE,
-            _ => (StatusCode::BAD_REQUEST, "the body cannot be decompressed"),
-        };
-        let limit = self.body_limit;
-        let ordinary = limit.min(ORDINARY_BODY);
-        let memory = self.reserve_ordinary(memory, ordinary).await?;
-        let decoded = coding.decode(&body, ordinary).map_err(declined);
-        if decoded != Err(TOO_LARGE) || limit == ordinary {
-            return Ok((decoded?, memory));
+        memory: &mut BodyMemory<'_>,
+    ) -> Result<Bytes, Declined> {
+        const CORRUPT: Declined = (StatusCode::BAD_REQUEST, "the body cannot be decompressed");
+        memory.begin_decoding(body.len() as u64 + DECODER_MEMORY);
+        self.reserve(memory, 0).await?;
+        let mut decoder = coding.in_steps(&body);
+        let mut payload = Vec::new();
+        while let Some(data) = decoder.step().map_err(|_| CORRUPT)? {
+            self.reserve(memory, payload.len() + data.len()).await?;
+            payload.extend_from_slice(data);
+            yield_now().await;
         }
-        let memory = self.reserve_large(memory, limit).await?;
-        // This can take a second, during which other sessions have to send their pings (I28). The task has the
-        // memory, because it goes on if the client hangs up.
-        let task = spawn_blocking(move || (coding.decode(&body, limit), memory));
-        let (decoded, memory) = task.await.map_err(|_| NOT_SETTLED)?;
-        Ok((decoded.map_err(declined)?, memory))
+        Ok(payload.into_boxed_slice().into())
     }
 
-    async fn reserve_ordinary(
-        &self,
-        memory: BodyMemory,
-        bytes: u64,
-    ) -> Result<BodyMemory, Declined> {
-        match memory {
-            BodyMemory::None => Ok(BodyMemory::Ordinary {
-                _permit: self.reserve(&self.bodies, bytes).await?,
-            }),
-            BodyMemory::Ordinary { .. } | BodyMemory::Large { .. } => Ok(memory),
+    /// Waits until a body may have `size` bytes.
+    async fn reserve(&self, memory: &mut BodyMemory<'_>, size: usize) -> Result<(), Declined> {
+        if size as u64 > self.body_limit {
+            return Err(TOO_LARGE);
         }
-    }
-
-    async fn reserve_large(&self, memory: BodyMemory, bytes: u64) -> Result<BodyMemory, Declined> {
-        match memory {
-            BodyMemory::None | BodyMemory::Ordinary { .. } => Ok(BodyMemory::Large {
-                _permit: self.reserve(&self.large_bodies, bytes).await?,
-            }),
-            BodyMemory::Large { .. } => Ok(memory),
+        let grown = memory.grow(size as u64, self.inbox.memory_limit());
+        match timeout(self.settings.options.settle_timeout, grown).await {
+            Ok(Ok(())) => Ok(()),
+            Ok(Err(_)) | Err(_) => Err(NO_MEMORY),
         }
-    }
-
-    /// Waits for `bytes` of a pool, which is as large as the memory of the source. A body that needs more has the
-    /// pool for itself. Bodies that got their memory piece by piece could all remain incomplete.
-    async fn reserve(
-        &self,
-        pool: &Arc<Semaphore>,
-        bytes: u64,
-    ) -> Result<OwnedSemaphorePermit, Declined> {
-        let parts = (bytes.saturating_mul(BODY_PARTS.into())).div_ceil(self.inbox.memory_limit());
-        let parts = u32::try_from(parts).map_or(BODY_PARTS, |parts| parts.min(BODY_PARTS));
-        let time_limit = self.settings.options.settle_timeout;
-        let permit = timeout(time_limit, Arc::clone(pool).acquire_many_owned(parts)).await;
-        permit.ok().and_then(Result::ok).ok_or(NOT_SETTLED)
     }
 
     /// Puts the message into the inbox as soon as there is room, unless its request has come before.

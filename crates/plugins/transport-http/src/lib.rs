@@ -9,9 +9,11 @@
 //! | HMAC signatures, in both directions | `signature` |
 //! | sending, and requests without an answer | `sender`, `connection` |
 //! | receiving | `listener`, `endpoint` |
+//! | the memory for received bodies | `body_memory` |
 //! | repeated requests, also after a restart | `idempotency`, `key_log` |
 
 mod body;
+mod body_memory;
 mod connection;
 mod encoding;
 mod endpoint;

@@ -307,6 +307,27 @@ async fn i34_a_large_body_that_stalls_delays_no_ordinary_one() {
 }
 
 #[tokio::test]
+async fn i34_open_chunked_uploads_delay_neither_a_plain_body_nor_a_compressed_one() {
+    let (port, _site) = listening("settle_timeout: 5m, answer_timeout: 1h").await;
+    let chunk = format!("{:x}\r\n{}\r\n", 9_000, "x".repeat(9_000));
+    let mut uploads = Vec::new();
+    for _ in 0..8 {
+        uploads.push(begin_post(&port, "transfer-encoding: chunked", chunk.as_bytes()).await);
+    }
+    assert_eq!(post(&port, &[], &"y".repeat(20_000)).await, 202);
+    let mut body = Vec::new();
+    let mut encoder = GzEncoder::new(&b"21.5"[..], flate2::Compression::fast());
+    encoder.read_to_end(&mut body).unwrap();
+    let headers = format!("content-encoding: gzip\r\ncontent-length: {}", body.len());
+    let compressed = begin_post(&port, &headers, &body).await;
+    assert_eq!(status_line(compressed).await, "HTTP/1.1 202");
+    for mut upload in uploads {
+        upload.write_all(b"0\r\n\r\n").await.unwrap();
+        assert_eq!(status_line(upload).await, "HTTP/1.1 202");
+    }
+}
+
+#[tokio::test]
 async fn a_compressed_body_arrives_decoded_and_cannot_exceed_the_limit() {
     let (port, site) = listening("max_body_size: 4 KiB").await;
     let mut subscriber = site.subscriber().await;
