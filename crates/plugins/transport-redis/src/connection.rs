@@ -70,6 +70,12 @@ impl RedisConnection {
         replies.await?.pop().ok_or_else(unexpected)
     }
 
+    /// Like [`Self::call`], for several small commands.
+    pub(crate) async fn call_each(&self, commands: Vec<Cmd>) -> Result<Vec<Value>, LinkFault> {
+        self.exchange(commands, MAX_REPLY, self.settings.answer_timeout)
+            .await
+    }
+
     /// Sends commands together, and returns one value for each. The `largest` command has
     /// this many bytes.
     pub(crate) async fn call_all(

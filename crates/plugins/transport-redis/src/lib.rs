@@ -33,6 +33,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use self::pubsub::PubSub;
+use self::replicas::SharedReplicaWatch;
 use self::sender::RedisSender;
 use self::sentinel::SentinelSettings;
 
@@ -85,6 +86,8 @@ pub struct RedisOptions {
     pub claim_after: Duration,
     #[serde(flatten)]
     limit: MessageSizeLimit,
+    #[serde(skip)]
+    replica_watch: SharedReplicaWatch,
 }
 
 /// The fields of a binding that sends to Redis.

@@ -15,16 +15,15 @@ use parking_lot::{Mutex, MutexGuard};
 use redis::{Cmd, Value, cmd};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
+use tracing::warn;
 
 use crate::connection::{CLUSTER_NODE, RedisConnection};
-use crate::replicas::ReplicationOffsets;
+use crate::replicas::{ReplicaDecision, ReplicaReport, SharedReplicaWatch};
 use crate::socket::{describe, unexpected};
 use crate::{RedisSettings, entry};
 
 /// The time between two pings, which find a lost connection while no message is sent.
 const PING: Duration = Duration::from_secs(2);
-/// The time between two questions to a server while no replica counts. A replica that is further behind does not count.
-const REPLICA_INTERVAL: Duration = Duration::from_millis(1_500);
 /// No setting of Redis limits the size of a value below this.
 const SMALLEST_LIMIT: u64 = 1 << 20;
 /// Calls share a transaction up to this size. Redis serves no other client while it runs. With the
@@ -38,10 +37,15 @@ pub(crate) struct RedisSender {
     /// have together. It begins at zero after each fault, for a narrow line or an almost full server.
     turn: tokio::sync::Mutex<u64>,
     has_written: AtomicBool,
-    /// When the server was last asked for a replica; `None` if it is not to be asked.
-    asked_for_replica: Mutex<Option<Instant>>,
-    /// Its latest answer to that question.
-    offsets: Mutex<Option<ReplicationOffsets>>,
+}
+
+/// How the sender finds new replicas.
+#[derive(Clone, Copy)]
+enum ReplicaQuestion {
+    /// With Sentinels: how many replicas have the latest entry.
+    Count,
+    /// By default: a [`ReplicaReport`].
+    Report,
 }
 
 struct WaitingCall {
@@ -53,6 +57,17 @@ struct PreparedEntry {
     outgoing: Outgoing,
     size: u64,
     answer: Option<Answer>,
+}
+
+impl ReplicaQuestion {
+    fn commands(self) -> Vec<Cmd> {
+        // This says at once how many replicas have the latest entry of the connection.
+        let count = cmd("WAIT").arg((0_u8, 1_u8)).clone();
+        match self {
+            Self::Count => vec![count],
+            Self::Report => vec![cmd("INFO").arg("replication").clone(), count],
+        }
+    }
 }
 
 impl RedisSender {
@@ -68,69 +83,72 @@ impl RedisSender {
             waiting: Mutex::default(),
             turn: tokio::sync::Mutex::default(),
             has_written: AtomicBool::new(false),
-            asked_for_replica: Mutex::default(),
-            offsets: Mutex::default(),
         };
-        sender.look_for_replica().await?;
+        if sender.replica_watch().is_some() {
+            sender.ask(ReplicaQuestion::Report).await?;
+        }
         Ok(sender)
     }
 
-    /// Asks the server for a replica, unless the file says for how many to wait (I43). A server that
-    /// refuses one of the two commands is not asked again on this connection.
-    async fn look_for_replica(&self) -> Result<(), LinkFault> {
+    /// `None` if the file says for which replicas to wait.
+    fn replica_watch(&self) -> Option<&SharedReplicaWatch> {
         let options = &self.redis.settings.options;
-        if options.sentinel.is_some() || options.min_replicas.is_some() {
-            return Ok(());
-        }
-        let commands = vec![replication_info(), count_confirmations()];
-        let replies = self.redis.call_all(commands, 0).await?;
-        let [info @ Value::BulkString(_), Value::Int(_)] = replies.as_slice() else {
-            return Ok(());
-        };
-        self.note_replicas(info);
-        let has_replica = self.offsets.lock().is_some_and(|it| it.replica.is_some());
-        if has_replica && self.redis.replicas.load(Ordering::Relaxed) == 0 {
-            // Only a second answer shows whether the replica keeps up.
-            tokio::time::sleep(REPLICA_INTERVAL).await;
-            self.note_replicas(&self.redis.call(&replication_info()).await?);
-        }
-        *self.asked_for_replica.lock() = Some(Instant::now());
-        Ok(())
+        let is_default = options.sentinel.is_none() && options.min_replicas.is_none();
+        is_default.then_some(&options.replica_watch)
     }
 
-    /// A command that finds new replicas, if one is due.
-    fn count_replicas(&self) -> Option<Cmd> {
+    fn due_question(&self) -> Option<ReplicaQuestion> {
         if self.redis.settings.options.sentinel.is_some() {
             // The Sentinels learn of a new replica up to ten seconds late, and meanwhile it could confirm
             // entries in the place of a promoted one. Before the first entry, a replica that hangs would
             // count too.
             let has_written = self.has_written.load(Ordering::Relaxed);
-            return has_written.then(count_confirmations);
+            return has_written.then_some(ReplicaQuestion::Count);
         }
-        let mut asked = self.asked_for_replica.lock();
-        let is_due = asked.is_some_and(|at| at.elapsed() >= REPLICA_INTERVAL);
-        if !is_due || self.redis.replicas.load(Ordering::Relaxed) > 0 {
+        if self.redis.replicas.load(Ordering::Relaxed) > 0 {
             return None;
         }
-        *asked = Some(Instant::now());
-        Some(replication_info())
+        let is_due = self.replica_watch()?.lock().is_question_due(Instant::now());
+        is_due.then_some(ReplicaQuestion::Report)
     }
 
-    /// Takes the reply to [`Self::count_replicas`].
-    fn note_replicas(&self, reply: &Value) {
-        let count = match reply {
-            Value::Int(count) => usize::try_from(*count).unwrap_or_default(),
-            Value::BulkString(info) => {
-                let Some(offsets) = ReplicationOffsets::parse(&String::from_utf8_lossy(info))
-                else {
-                    return;
-                };
-                let earlier = self.offsets.lock().replace(offsets).unwrap_or(offsets);
-                usize::from(offsets.has_caught_up_with(earlier))
+    async fn ask(&self, question: ReplicaQuestion) -> Result<(), LinkFault> {
+        let replies = self.redis.call_each(question.commands()).await?;
+        self.note_replicas(question, &replies);
+        Ok(())
+    }
+
+    fn note_replicas(&self, question: ReplicaQuestion, replies: &[Value]) {
+        let settings = &self.redis.settings;
+        let count = match (question, replies) {
+            (ReplicaQuestion::Count, [Value::Int(count)]) => {
+                usize::try_from(*count).unwrap_or_default()
             }
-            _ => 0,
+            (ReplicaQuestion::Count, _) => 0,
+            (ReplicaQuestion::Report, _) => {
+                let report = ReplicaReport::of(replies);
+                let decision = settings
+                    .options
+                    .replica_watch
+                    .lock()
+                    .decide(report, Instant::now());
+                if let ReplicaDecision::SkipAndWarn(why) = decision {
+                    warn!(event = "replica_not_awaited", session = %settings.name, reason = why.reason(), "the bridge does not wait for a replica of Redis, so a failover can lose entries; set `min_replicas: 1` to always wait, or `min_replicas: 0` to accept this");
+                }
+                usize::from(decision == ReplicaDecision::Wait)
+            }
         };
         self.redis.replicas.fetch_max(count, Ordering::Relaxed);
+    }
+
+    /// Checks the reply to the `WAIT` of a transaction.
+    fn note_wait(&self, reply: &Value, needed: usize) -> Result<(), LinkFault> {
+        match (self.replica_watch(), reply) {
+            (Some(watch), Value::Int(0)) => watch.lock().timed_out(Instant::now()),
+            (Some(watch), Value::Int(_)) => watch.lock().confirmed(),
+            _ => {}
+        }
+        confirmed(reply, needed)
     }
 
     fn waiting(&self) -> MutexGuard<'_, VecDeque<WaitingCall>> {
@@ -242,8 +260,12 @@ impl RedisSender {
     async fn transact(&self, mut entries: Vec<&mut PreparedEntry>) -> Result<(), LinkFault> {
         let largest = entries.iter().map(|entry| entry.size).max().unwrap_or(0);
         let limit = self.redis.settings.answer_timeout_for(largest) / 4;
-        let (count, wait) = (self.count_replicas(), wait_for_replicas(&self.redis, limit));
-        let commands = (count.iter().cloned())
+        let question = self.due_question();
+        let wait = wait_for_replicas(&self.redis, limit);
+        let asking = question.map_or_default(ReplicaQuestion::commands);
+        let asked = asking.len();
+        let commands = asking
+            .into_iter()
             .chain([cmd("MULTI")])
             .chain(
                 entries
@@ -253,13 +275,21 @@ impl RedisSender {
             .chain([cmd("EXEC")])
             .chain(wait.iter().map(|(wait, _)| wait.clone()));
         let mut replies = self.redis.call_all(commands.collect(), largest).await?;
-        if count.is_some() && !replies.is_empty() {
-            self.note_replicas(&replies.remove(0));
-        }
         if let Some((_, needed)) = wait {
-            confirmed(&replies.pop().ok_or_else(unexpected)?, needed)?;
+            self.note_wait(&replies.pop().ok_or_else(unexpected)?, needed)?;
         }
-        let [_, queued @ .., executed] = replies.as_slice() else {
+        let (report, replies) = replies.split_at_checked(asked).ok_or_else(unexpected)?;
+        if let Some(question) = question {
+            self.note_replicas(question, report);
+        }
+        // A replica that was found just now has to confirm these entries too.
+        if wait.is_none()
+            && let Some((command, needed)) = wait_for_replicas(&self.redis, limit)
+        {
+            let mut late = self.redis.call_all(vec![command], largest).await?;
+            self.note_wait(&late.pop().ok_or_else(unexpected)?, needed)?;
+        }
+        let [_, queued @ .., executed] = replies else {
             return Err(unexpected());
         };
         // If the user may not use MULTI, each command has run at once and has its own reply.
@@ -334,10 +364,12 @@ impl Sender for RedisSender {
                     continue;
                 }
                 // An error is an answer too. Only the reply to a message decides what it means.
-                let ping = self.count_replicas().unwrap_or_else(|| cmd("PING"));
-                match self.redis.call(&ping).await {
-                    Ok(reply) => self.note_replicas(&reply),
-                    Err(fault) => return fault,
+                let result = match self.due_question() {
+                    Some(question) => self.ask(question).await,
+                    None => self.redis.call(&cmd("PING")).await.map(drop),
+                };
+                if let Err(fault) = result {
+                    return fault;
                 }
             }
         };
@@ -366,15 +398,6 @@ fn recall_later<'a>(entries: impl Iterator<Item = &'a mut PreparedEntry>) {
             _ => {}
         }
     }
-}
-
-fn replication_info() -> Cmd {
-    cmd("INFO").arg("replication").clone()
-}
-
-/// A command that says at once how many replicas have the latest entry of its connection.
-fn count_confirmations() -> Cmd {
-    cmd("WAIT").arg((0_u8, 1_u8)).clone()
 }
 
 /// The command `WAIT` and its number of replicas; `None` if no replica is needed.

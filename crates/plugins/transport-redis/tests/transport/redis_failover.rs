@@ -1,11 +1,12 @@
 //! Redis with replicas and Sentinels, and entries that Redis deletes.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use bridge_system_tests::transports::{command, receiving};
 use bridge_testkit::systems::{RedisSentinel, RedisServer, SystemUnderTest as _};
 use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
-use bridge_testkit::{PortLease, RawPublish, executable, wait_for, wait_until};
+use bridge_testkit::{CutMode, PortLease, Proxy, RawPublish, executable, wait_for, wait_until};
 
 fn numbers(numbers: std::ops::Range<u64>) -> impl Iterator<Item = RawPublish> {
     numbers.map(|number| RawPublish::new("numbers", number.to_string()))
@@ -152,6 +153,49 @@ async fn i43_by_default_an_entry_is_delivered_only_when_a_running_replica_has_it
     assert_eq!(primary.call("XLEN numbers").await, 3);
 }
 
+/// The replica is online and has all data whenever the bridge connects, but confirms no entry in time.
+#[tokio::test]
+async fn a_slow_replica_that_catches_up_costs_one_repeat_and_one_warning() {
+    let (primary, replica) = replicated().await;
+    let line = Proxy::start(primary.port()).await;
+    replica
+        .call(&format!("REPLICAOF 127.0.0.1 {}", line.port()))
+        .await;
+    let catches_up = async || {
+        wait_for("the replica has all data", TIMEOUT, async || {
+            (primary.call("INCR change\nWAIT 1 1000").await == 1).then_some(())
+        })
+        .await;
+    };
+    catches_up().await;
+    let (url, front) = primary.destination();
+    let session = format!("url: '{url}', answer_timeout: 4s");
+    let site = ConformanceSetup::sending(executable(), &session, "max_attempts: 1").await;
+    line.stall();
+    site.publish(numbers(0..1)).await;
+    site.until(|ledger| ledger.delivered == 1).await;
+    assert_eq!(primary.call("XLEN numbers").await, 2);
+
+    line.resume();
+    catches_up().await;
+    line.delay(Duration::from_secs(3_600));
+    let connections = front.connections();
+    front.cut(CutMode::Reset);
+    wait_until("the bridge connects again", TIMEOUT, || {
+        front.connections() > connections
+    })
+    .await;
+    site.publish(numbers(1..2)).await;
+    site.until(|ledger| ledger.delivered == 2 && ledger.dead_letters == 0)
+        .await;
+    assert_eq!(primary.call("XLEN numbers").await, 3);
+    logs(&site, "replica_not_awaited").await;
+    assert_eq!(
+        site.bridge.output().matches("replica_not_awaited").count(),
+        1
+    );
+}
+
 #[tokio::test]
 async fn a_forbidden_command_or_min_replicas_of_zero_waits_for_no_replica() {
     for (rights, setting) in [("-wait", ""), ("-info", ""), ("", ", min_replicas: 0")] {
@@ -167,6 +211,15 @@ async fn a_forbidden_command_or_min_replicas_of_zero_waits_for_no_replica() {
         site.publish(numbers(1..2)).await;
         site.until(|ledger| ledger.delivered == 2).await;
         assert_eq!(primary.call("XLEN numbers").await, 2, "{rights}{setting}");
+        if setting.is_empty() {
+            logs(&site, "replica_not_awaited").await;
+        }
+        let warnings = site.bridge.output().matches("replica_not_awaited").count();
+        assert_eq!(
+            warnings,
+            usize::from(setting.is_empty()),
+            "{rights}{setting}"
+        );
     }
 }
 
