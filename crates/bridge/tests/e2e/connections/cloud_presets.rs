@@ -99,7 +99,14 @@ async fn carries_a_backlog(preset: &str, limits: EnforcedLimits, size: usize, al
     line.delay(Duration::from_millis(5));
     line.refuse().await;
     let (urls, filters) = ([plant.url(), line.url()], limits.filters.min(50));
-    let builder = two_way(preset, [&urls[0], &urls[1]], filters);
+    let mut builder = two_way(preset, [&urls[0], &urls[1]], filters);
+    if preset == "azure-event-grid" {
+        // A source there has to accept that the cloud can delete its session.
+        builder = builder.replace(
+            "client_id: gw",
+            "client_id: gw\n    session_mode: persistent",
+        );
+    }
     let commands = MessageCollector::start(plant.port(), "commands/#").await;
     let mut bridge = builder.spawn();
     bridge.first_metrics().await;
