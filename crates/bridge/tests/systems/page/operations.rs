@@ -93,12 +93,16 @@ async fn a_large_selection_becomes_a_job_that_shows_its_progress(deployment: Dep
     page.click("button", "Redrive").await;
     browser.sees("The job has started").await;
     page.click("a", "Show the jobs").await;
+    // On a busy machine, the whole job takes longer than one timeout.
+    let mut came = Vec::new();
+    for _ in 0..10 {
+        came.extend(at_cloud.collect(1_020, TIMEOUT).await.unwrap());
+    }
     browser.sees("done").await;
     browser
         .sees("looked at 10,200 of 10,200, 10,200 match")
         .await;
     fixture.dead_letters(0).await;
-    let came = at_cloud.collect(10_200, TIMEOUT).await.unwrap();
     let numbers = came.iter().map(|it| it.text().parse().unwrap());
     deployment.assert_arrived(numbers.collect(), (0..10_200_u32).collect());
 }

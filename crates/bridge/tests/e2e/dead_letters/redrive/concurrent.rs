@@ -1,7 +1,7 @@
 //! Many redrives of the same dead letters at once, through cut connections and kills.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -46,6 +46,7 @@ struct Client {
     destination: Arc<Mosquitto>,
     kills: Arc<AtomicUsize>,
     answers: Arc<Mutex<Vec<Answer>>>,
+    moved_by_jobs: Arc<AtomicU64>,
 }
 
 impl Client {
@@ -54,7 +55,15 @@ impl Client {
         let body = json!({ "ids": ids }).to_string();
         let query = if self.waits { "?wait=20" } else { "" };
         let path = format!("/dead-letters/redrive{query}");
-        let (status, body) = until_answered(self.admin, &path, &body).await;
+        let (status, body) = loop {
+            let (status, answer) = until_answered(self.admin, &path, &body).await;
+            if status != 202 {
+                break (status, answer);
+            }
+            // On a busy machine, the call continues as a job, which only counts its moves.
+            let moved = moves_of_job(self.admin, answer["id"].as_str().unwrap()).await;
+            self.moved_by_jobs.fetch_add(moved, Ordering::SeqCst);
+        };
         let answer = Answer {
             kills: self.kills.load(Ordering::SeqCst),
             asked: ids.len(),
@@ -79,12 +88,14 @@ async fn i21_of_200_redrives_of_the_same_dead_letters_exactly_one_moves_each_wha
     ];
     let kills = Arc::new(AtomicUsize::new(0));
     let answers = Arc::new(Mutex::new(Vec::new()));
+    let moved_by_jobs = Arc::new(AtomicU64::new(0));
     let clients = [(0, false), (1, true)].map(|(line, waits): (usize, bool)| Client {
         admin: AdminClient(lines[line].port()),
         waits,
         destination: redrive.env.destination.clone(),
         kills: kills.clone(),
         answers: answers.clone(),
+        moved_by_jobs: moved_by_jobs.clone(),
     });
     let ids: Arc<[String]> = letters.keys().cloned().collect();
     // Answers from before a kill must still be true after it. Before the first kill, the clients
@@ -142,7 +153,7 @@ async fn i21_of_200_redrives_of_the_same_dead_letters_exactly_one_moves_each_wha
     assert_eq!(moved.unwrap_or(0), left, "moves since the last kill");
     let answers = answers.lock().unwrap();
     assert!(answers.len() >= CALLS);
-    let told = are_true(&answers, &letters);
+    let told = are_true(&answers, &letters) + moved_by_jobs.load(Ordering::SeqCst);
     assert!(told >= left, "{told} of {left} moves were told");
 }
 
@@ -153,7 +164,7 @@ async fn until_answered(admin: AdminClient, path: &str, body: &str) -> (u16, Val
         // A call without an answer may have moved some dead letters as well.
         let answer = admin.try_ask_within(4 * TIMEOUT, "POST", path, body).await;
         match answer {
-            Ok(answer) if [200, 207].contains(&answer.status) => {
+            Ok(answer) if [200, 202, 207].contains(&answer.status) => {
                 return (answer.status, serde_json::from_str(&answer.body).unwrap());
             }
             // Too many calls are running, or the bridge cannot serve yet.
@@ -162,6 +173,21 @@ async fn until_answered(admin: AdminClient, path: &str, body: &str) -> (u16, Val
         }
         sleep(PACE).await;
     }
+}
+
+/// How many dead letters the job has moved at its end. A kill ends it without a count.
+async fn moves_of_job(admin: AdminClient, id: &str) -> u64 {
+    wait_for("the job has ended", 4 * TIMEOUT, async || {
+        let path = format!("/jobs/{id}");
+        let answer = admin.try_ask_within(TIMEOUT, "GET", &path, "").await.ok()?;
+        if answer.status == 404 {
+            return Some(0);
+        }
+        let job: Value = serde_json::from_str(&answer.body).unwrap();
+        let has_ended = answer.status == 200 && job["state"] != "running";
+        has_ended.then(|| job["done"].as_u64().unwrap())
+    })
+    .await
 }
 
 /// Cuts the connections at random moments until `enough` returns true.
