@@ -28,4 +28,5 @@ mod retained;
 mod schedule;
 mod slow_lines;
 mod steps;
+mod unrouted;
 mod write_behind;

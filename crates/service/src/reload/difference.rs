@@ -238,7 +238,7 @@ impl fmt::Display for SessionChange {
             Self::ChangesGroup => "reconnects as another consumer group; a new group begins at `start`, so it repeats or skips messages",
             Self::ChangesClientId => "reconnects with another client id, and leaves the messages of the old one at the broker; `from.moved_from` would fetch them",
             Self::Closes => "is no longer used and disconnects",
-            Self::Unsubscribes => "stays connected and changes its subscriptions; a route that is retired or has `moved_from` still gets the messages that wait at the broker, but those for any other removed filter are dropped",
+            Self::Unsubscribes => "stays connected and changes its subscriptions; a route that is retired or has `moved_from` still gets the messages that wait at the broker, but those for any other removed filter become dead letters",
             Self::Subscribes => "stays connected and changes its subscriptions",
         })
     }

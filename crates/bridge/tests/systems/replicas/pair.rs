@@ -155,7 +155,8 @@ routes:
 }
 
 async fn waiting(database: &Postgres) -> u64 {
-    let waiting = "SELECT count(*) FROM bridge_waiting";
+    // Without `moved_from`, what the old session still gets is kept as a dead letter.
+    let waiting = "SELECT count(*) FROM bridge_waiting WHERE reason IS DISTINCT FROM 'unrouted'";
     database.sql(waiting).await.parse().unwrap()
 }
 

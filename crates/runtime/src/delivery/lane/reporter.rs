@@ -596,7 +596,11 @@ impl Reporter {
         self.activity.verdicts += 1;
         self.activity.dead_lettered += 1;
         self.activity.last_dead_letter = Some(info.reason);
-        if !matches!(info.reason, Reason::GivenUpByOperator | Reason::Expired) {
+        let says_nothing_of_destination = matches!(
+            info.reason,
+            Reason::GivenUpByOperator | Reason::Expired | Reason::Unrouted
+        );
+        if !says_nothing_of_destination {
             self.refused(info.reason, info.reason_string.as_deref(), time);
         }
         if info.reason == Reason::GivenUpByOperator {
