@@ -177,17 +177,23 @@ async fn until_answered(admin: AdminClient, path: &str, body: &str) -> (u16, Val
 
 /// How many dead letters the job has moved at its end. A kill ends it without a count.
 async fn moves_of_job(admin: AdminClient, id: &str) -> u64 {
-    wait_for("the job has ended", 4 * TIMEOUT, async || {
-        let path = format!("/jobs/{id}");
-        let answer = admin.try_ask_within(TIMEOUT, "GET", &path, "").await.ok()?;
-        if answer.status == 404 {
-            return Some(0);
+    let path = format!("/jobs/{id}");
+    let end = Instant::now() + 4 * TIMEOUT;
+    loop {
+        match admin.try_ask_within(TIMEOUT, "GET", &path, "").await {
+            Ok(answer) if answer.status == 404 => return 0,
+            Ok(answer) if answer.status == 200 => {
+                let job: Value = serde_json::from_str(&answer.body).unwrap();
+                if job["state"] != "running" {
+                    return job["done"].as_u64().unwrap();
+                }
+            }
+            // The connection was cut, or the bridge cannot serve yet.
+            _ => {}
         }
-        let job: Value = serde_json::from_str(&answer.body).unwrap();
-        let has_ended = answer.status == 200 && job["state"] != "running";
-        has_ended.then(|| job["done"].as_u64().unwrap())
-    })
-    .await
+        assert!(Instant::now() < end, "the job {id} does not end");
+        sleep(Duration::from_millis(100)).await;
+    }
 }
 
 /// Cuts the connections at random moments until `enough` returns true.
