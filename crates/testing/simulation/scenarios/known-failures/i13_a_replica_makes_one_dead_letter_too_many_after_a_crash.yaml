@@ -5,7 +5,7 @@ bindings:
 ephemeral: false
 faults:
 - {"at":"37.587s","lasts":"25.049s","trouble":{"DatabaseAway":"Refused"}}
-- {"at":"48.325s","lasts":"2.168s","trouble":"Kill"}
+- {"at":"40.284s","lasts":"2.168s","trouble":"Kill"}
 has_steps: false
 links: {}
 longest_sync: "10ms"
@@ -16,7 +16,7 @@ protocols:
 - "V311"
 - "V5"
 receive_maximum: 100
-seed: 812931677
+seed: 812931679
 segment_bytes: 65536
 shared: true
 source_limit: 100000

@@ -1,4 +1,4 @@
-# I31: member 1 has shown: the queue of route/one is full: new messages wait at the source (on_full: backpressure); since 2026-12-11T14:43:23.000Z
+# I31: member 0 has shown: the queue of route/one is full: new messages wait at the source (on_full: backpressure); since 2026-12-11T14:43:19.000Z
 bindings:
 - {"host":"east","max_dead_letters":1000000,"max_deferred":1000000,"max_entries":125,"max_in_flight":100,"name":"one","on_expired":"drop","on_full":"backpressure","own_session":false,"qos":null,"route":"route"}
 ephemeral: false
@@ -20,7 +20,7 @@ protocols:
 - "V5"
 - "V311"
 receive_maximum: 10
-seed: 6928105403
+seed: 6928105437
 segment_bytes: 1048576
 shared: true
 source_limit: 100000
