@@ -264,7 +264,8 @@ async fn a_reload_that_removes_the_way_back_repeats_no_value_and_stops_that_dire
     env.installation
         .edit(|yaml| yaml.replace(BOTH, FORWARD) + "removed: [xyz-back/back, cloud]\n");
     env.bridge.sighup();
-    env.until_logged("leftover_subscription_ended", 1).await;
+    // The cloud ends its filter. The plant ends the subscription that covers the change of No Local, and doubles messages until then.
+    env.until_logged("leftover_subscription_ended", 2).await;
     env.publish(CLOUD, [env.message(CLOUD, "down", 1)]).await;
     env.publish(PLANT, [env.message(PLANT, "up", 1)]).await;
     let [at_plant, at_cloud] = env.seen_after_markers(&[PLANT, PLANT]).await;
