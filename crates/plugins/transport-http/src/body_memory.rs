@@ -27,7 +27,7 @@ pub(crate) struct BodyPools {
 /// The memory of one request. Dropping it frees the memory.
 pub(crate) struct BodyMemory<'a> {
     pools: &'a BodyPools,
-    share: Share<'a>,
+    reservation: PoolReservation<'a>,
     is_large: bool,
     /// The length that the client has declared, or 0.
     declared: u64,
@@ -46,7 +46,7 @@ struct Pool {
 }
 
 /// What one body has of a pool: some bytes, or the overdraft.
-struct Share<'a> {
+struct PoolReservation<'a> {
     pool: &'a Pool,
     bytes: u64,
     overdraft: Option<SemaphorePermit<'a>>,
@@ -75,7 +75,7 @@ impl BodyPools {
         };
         BodyMemory {
             pools: self,
-            share: Share::new(pool),
+            reservation: PoolReservation::new(pool),
             is_large,
             declared,
             encoded: 0,
@@ -105,13 +105,13 @@ impl BodyMemory<'_> {
             return Ok(());
         }
         if self.is_large || size <= ORDINARY_BODY {
-            return self.share.grow(demand).await;
+            return self.reservation.grow(demand).await;
         }
-        let mut share = Share::new(&self.pools.large);
-        if !share.try_grow(demand) {
+        let mut reservation = PoolReservation::new(&self.pools.large);
+        if !reservation.try_grow(demand) {
             return Err(NoMemory);
         }
-        self.share = share;
+        self.reservation = reservation;
         self.is_large = true;
         Ok(())
     }
@@ -129,9 +129,9 @@ impl Default for Pool {
     }
 }
 
-// === impl Share ===
+// === impl PoolReservation ===
 
-impl<'a> Share<'a> {
+impl<'a> PoolReservation<'a> {
     fn new(pool: &'a Pool) -> Self {
         Self {
             pool,
@@ -198,7 +198,7 @@ impl<'a> Share<'a> {
     }
 }
 
-impl Drop for Share<'_> {
+impl Drop for PoolReservation<'_> {
     fn drop(&mut self) {
         self.free_bytes();
     }
