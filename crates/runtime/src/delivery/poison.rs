@@ -9,6 +9,9 @@
 //! outage never adds strikes. At the third strike, the message counts as refused. If there are no
 //! other messages, it also counts as refused when its probes have ended three connections that were
 //! stable until then.
+//!
+//! If the broker accepts a suspect, the line has ended that connection. The search then ends, and
+//! the other suspects are sent like all messages, until a connection ends again.
 
 use std::collections::HashMap;
 use std::hash::BuildHasher;
@@ -49,6 +52,8 @@ pub(crate) struct PoisonDetector {
     /// The broker has refused a topic by closing, so one strike is enough for an unknown topic.
     closes_on_topics: bool,
     probes_left: u8,
+    /// The broker has accepted a suspect on this connection.
+    blames_line: bool,
     /// The value of `accepted` at the latest strike, and the time of that strike.
     last_strike: Option<(u64, Duration)>,
     budget: ProbeBudget,
@@ -151,7 +156,14 @@ impl PoisonDetector {
         self.probes_left = self.probes_left.saturating_sub(1);
         if cleared {
             self.budget = ProbeBudget::default();
+            self.probes_left = 0;
+            self.blames_line = true;
         }
+    }
+
+    /// Whether suspects are sent like other messages. They keep their evidence.
+    pub(crate) const fn blames_line(&self) -> bool {
+        self.blames_line
     }
 
     /// The broker has accepted a message that counted as refused, so the learnt limits are forgotten.
@@ -217,6 +229,7 @@ impl PoisonDetector {
     }
 
     pub(crate) fn reconnected(&mut self, at: Duration) {
+        self.blames_line = false;
         let budget = &mut self.budget;
         if let Some(lost_at) = budget.lost_at.take() {
             let cost = at.saturating_sub(lost_at).min(MAX_PAUSE);
@@ -240,6 +253,7 @@ impl PoisonDetector {
         };
         evidence.add(strike, counts.then_some(self.accepted), delay);
         self.last_strike = Some((self.accepted, strike.now));
+        self.blames_line = false;
         match strike.kind {
             StrikeKind::TimedOut => {}
             StrikeKind::Unplanned => self.probes_left = PROBES_UNTIL_TRUSTED,

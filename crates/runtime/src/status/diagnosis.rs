@@ -291,10 +291,7 @@ impl BindingFacts<'_> {
             (.., Some(refusals))
                 if matches!(
                     refusals.reason,
-                    Reason::InvalidBundle
-                        | Reason::Unrouted
-                        | Reason::TopicInvalid
-                        | Reason::TooManyHops
+                    Reason::InvalidBundle | Reason::TopicInvalid | Reason::TooManyHops
                 ) =>
             {
                 Symptom::new(

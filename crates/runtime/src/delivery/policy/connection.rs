@@ -350,6 +350,11 @@ fn plan_probe(
             (up_since + OVERSIZED_MIN_UPTIME).clamp(probe.at, latest)
         }
         (KeyClass::Closing, _) => probe.at.max(detector.next_retry_at(retry_interval)),
+        (KeyClass::Suspect, _) if detector.blames_line() => {
+            probe.at = Duration::ZERO;
+            probe.kind = OfferKind::Retry;
+            return Some(probe);
+        }
         (KeyClass::Suspect, Some(evidence)) if !detector.is_conclusive(evidence) => {
             let at = probe.at.max(up_since + evidence.min_uptime());
             let size = detector

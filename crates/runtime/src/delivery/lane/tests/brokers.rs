@@ -471,6 +471,52 @@ fn i06_minutes_of_closed_connections_make_no_dead_letter_of_a_large_message() {
     scene.assert_in_order();
 }
 
+/// A line with this round trip breaks at each message for two minutes, and 100 topics wait.
+fn after_a_flapping_line(round_trip: u64, connects_per_minute: usize, denied: u64) -> LaneScenario {
+    let mut broker = denying(ModelReply::Close);
+    let mut scene = LaneScenario::new(round_trip, move |message, now| {
+        if now < 120_000 {
+            return ModelReply::Close;
+        }
+        broker(message, now)
+    });
+    scene.connects_per_minute = connects_per_minute;
+    scene.run(120, |scene| {
+        if scene.now.is_multiple_of(100) {
+            let topic = scene.now / 100 % 100;
+            let prefix = if topic < denied { "denied" } else { "permitted" };
+            scene.publish(&format!("{prefix}/{topic}"), 10);
+        }
+    });
+    scene.connects_per_minute = usize::MAX;
+    scene
+}
+
+#[test]
+fn i06_the_first_accepted_suspect_ends_the_search_after_a_flapping_line() {
+    for (round_trip, connects_per_minute) in [(1_200, usize::MAX), (1_200, 3), (100, usize::MAX)] {
+        let mut scene = after_a_flapping_line(round_trip, connects_per_minute, 0);
+        // The longest pause between two probes is 20 s.
+        while scene.accepted.is_empty() {
+            scene.run(1, |_| {});
+            assert!(scene.now <= 140_000 + 3 * round_trip, "no probe is sent");
+        }
+        scene.run((10 * round_trip).div_ceil(1_000), |_| {});
+        assert_eq!(scene.accepted.len(), 1_200, "{round_trip} ms");
+        scene.assert_in_order();
+    }
+}
+
+#[test]
+fn i06_refused_topics_are_still_found_after_a_flapping_line() {
+    let mut scene = after_a_flapping_line(100, usize::MAX, 10);
+    scene.run(120, mixed(0));
+    scene.run(1, |_| {});
+    assert_eq!(scene.accepted.len(), 90 * 12 + 120 * 20);
+    assert_eq!(scene.usage().deferred.entries, 10 * 12);
+    scene.assert_in_order();
+}
+
 #[test]
 fn i10_a_large_message_is_deferred_if_the_broker_closes_on_a_small_one_of_its_topic_too() {
     let mut scene = LaneScenario::new(20, denying(ModelReply::Close));
