@@ -67,6 +67,7 @@ libfuzzer_sys::fuzz_target!(|input: &[u8]| {
             arrival: StepArrivalKind::First,
             payload: &Payload::new(Bytes::copy_from_slice(payload)),
             is_revision: false,
+            is_retained: false,
             work_left: &Cell::new(work_budget(payload.len())),
         };
         let topic = SparkplugTopic::parse(&topic).ok().flatten().expect("a topic of Sparkplug");

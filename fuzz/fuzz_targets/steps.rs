@@ -22,7 +22,11 @@ impl StepState for LastValue {
 
     fn remember(&mut self, _: &[u8], value: Bytes) {
         let age = Default::default();
-        self.0 = Some(Remembered { value, age });
+        self.0 = Some(Remembered {
+            value,
+            age,
+            is_undelivered: false,
+        });
     }
 }
 
@@ -53,6 +57,7 @@ libfuzzer_sys::fuzz_target!(|input: &[u8]| {
             arrival: StepArrivalKind::First,
             payload,
             is_revision: false,
+            is_retained: false,
             work_left: &work,
         };
         step.apply(&input, state)

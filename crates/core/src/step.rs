@@ -175,6 +175,8 @@ pub struct StepInput<'a> {
     pub payload: &'a Payload,
     /// Whether the message is a result that replaces an earlier one with its key and time, if there is one.
     pub is_revision: bool,
+    /// Whether the message is the state of its topic: it has the retain flag, or a binding adds that flag.
+    pub is_retained: bool,
     /// What is left of the [`work_budget`] of the received message, which the parts of a split share. A
     /// step whose work depends on the payload takes from it, and fails if it is used up.
     pub work_left: &'a Cell<u64>,
@@ -311,6 +313,8 @@ pub struct Remembered {
     /// How long ago the step remembered it, on the monotonic clock. For readings with a time of their own,
     /// it is the distance between these times, in either direction.
     pub age: Duration,
+    /// The message for which the step remembered it may have become a dead letter, or a policy may have dropped it.
+    pub is_undelivered: bool,
 }
 
 /// Why a step cannot process a message. The dead letter and the log show the text.

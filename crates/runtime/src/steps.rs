@@ -60,6 +60,8 @@ pub(crate) struct StepRun {
     pub(crate) doubted_lead: Option<Duration>,
     /// See [`StepInput::is_revision`].
     is_revision: bool,
+    /// See [`StepInput::is_retained`].
+    is_retained: bool,
     work_left: u64,
 }
 
@@ -130,6 +132,7 @@ impl StepRun {
             relies_on_clock: false,
             doubted_lead: None,
             is_revision: false,
+            is_retained: stored.message.retain,
             work_left: work_budget(stored.message.payload.len()),
         }
     }
@@ -172,6 +175,7 @@ impl StepRun {
                 arrival,
                 payload,
                 is_revision: self.is_revision,
+                is_retained: self.is_retained,
                 work_left: &work,
             };
             state.own_time = payload.time;
@@ -306,6 +310,11 @@ impl RouteSteps {
         }
     }
 
+    /// A message that has passed these steps will not be delivered.
+    pub(crate) fn note_undelivered(&self, memory: &StepMemory, stored: &StoredMessage) {
+        memory.note_undelivered(self.generation, &stored.message.topic, stored.received);
+    }
+
     /// Runs the first timer that expires at `until` on the clock of the state, and returns its results.
     /// `None` if there is no such timer.
     pub(crate) fn run_timer(&self, until: Duration, now: Timestamp) -> Option<Vec<EmittedResult>> {
@@ -417,6 +426,7 @@ impl<'a> StepPass<'a> {
     ) -> Self {
         let mut state = StateAccess::new(memory, &stored.message.topic, now);
         state.is_retained = stored.message.retain;
+        state.received = stored.received;
         Self {
             stored,
             received,
@@ -446,7 +456,9 @@ impl<'a> StepPass<'a> {
         let known = self.routes.iter().find(|(it, _)| *it == route.generation);
         let known = known.map(|(_, run)| run.clone());
         let run = known.unwrap_or_else(|| {
-            let run = self.through(self.unchanged.clone(), route, None, &route.spec.steps);
+            let mut run = self.unchanged.clone();
+            run.is_retained |= route.spec.retains_always();
+            let run = self.through(run, route, None, &route.spec.steps);
             self.routes.push((route.generation, run.clone()));
             run
         });

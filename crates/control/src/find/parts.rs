@@ -84,6 +84,7 @@ impl StepSubject<'_> {
             arrival: StepArrivalKind::First,
             payload,
             is_revision: false,
+            is_retained: false,
             work_left,
         };
         step.apply(&input, &mut NoState)

@@ -51,6 +51,7 @@ fn main() -> BenchResult<()> {
             arrival: StepArrivalKind::First,
             payload: &Payload::new(black_box(bytes.clone())),
             is_revision: false,
+            is_retained: false,
             work_left: &Cell::new(bridge_core::work_budget(bytes.len())),
         };
         for step in steps {

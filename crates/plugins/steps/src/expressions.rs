@@ -130,6 +130,7 @@ impl Query {
             received: Timestamp::default().into(),
             arrival: StepArrivalKind::First,
             is_revision: false,
+            is_retained: false,
             work_left: &Cell::new(work_budget(document.len())),
             payload: &Payload::new(document),
         };

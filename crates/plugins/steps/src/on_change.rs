@@ -110,6 +110,7 @@ impl Step for OnChange {
     ) -> Result<StepOutput, StepError> {
         let (key, new) = (self.key.of(input)?, self.state_of(input)?);
         if let Some(last) = state.recall(&key)
+            && !last.is_undelivered
             && self.heartbeat.is_none_or(|heartbeat| last.age < heartbeat)
             && !self.has_changed(&last.value, &new)
         {

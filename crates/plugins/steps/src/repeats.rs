@@ -3,12 +3,15 @@
 use std::time::Duration;
 
 use bridge_config::types::{Expression, duration};
-use bridge_core::{InvalidStep, Step, StepError, StepInput, StepOutput, StepState};
+use bridge_core::{InvalidStep, Remembered, Step, StepError, StepInput, StepOutput, StepState};
 use bytes::Bytes;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::key::StateKey;
+
+/// The key for the retained message of a topic begins with this byte, with which no [`StateKey`] begins.
+const RETAINED_PREFIX: u8 = 0xfe;
 
 /// Passes at most one message of each key in an interval.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
@@ -38,7 +41,7 @@ pub struct Sampler {
     every: Duration,
 }
 
-/// Drops further copies of a message.
+/// Drops further copies of a message, but no retained message that changes its topic (I44).
 #[derive(Debug)]
 pub struct Dedupe {
     id: StateKey,
@@ -92,7 +95,19 @@ impl Step for Dedupe {
             let digest = blake3::hash(input.payload.bytes());
             id.to_mut().extend(digest.as_bytes());
         }
-        Ok(pass_first(&id, self.within, state))
+        let output = pass_first(&id, self.within, state);
+        if !input.is_retained {
+            return Ok(output);
+        }
+        let key = [&[RETAINED_PREFIX], input.topic.as_str().as_bytes()].concat();
+        let digest = blake3::hash(input.payload.bytes());
+        let is_unchanged =
+            |last: Remembered| last.value == digest.as_slice() && !last.is_undelivered;
+        if matches!(output, StepOutput::Drop) && state.recall(&key).is_some_and(is_unchanged) {
+            return Ok(StepOutput::Drop);
+        }
+        state.remember(&key, Bytes::copy_from_slice(digest.as_slice()));
+        Ok(StepOutput::Pass)
     }
 }
 

@@ -3,6 +3,9 @@
 //! A message is remembered at once, so that a repeat right behind it is dropped. But it counts only
 //! when it has settled: until then, the repeat is not acknowledged, and if the message is left with
 //! its source, it is forgotten.
+//!
+//! A message that has settled can still end as a dead letter, or be dropped from the queue. Its keys are not
+//! known then. So the state has one entry for each topic, with the arrival time of the newest such message.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -10,7 +13,7 @@ use std::time::Duration;
 
 use bridge_core::{
     Bytes, DeviceFault, DurableState, EventTime, MemoryBudget, Message, Remembered, StepError,
-    StepState, Topic,
+    StepState, Timestamp, Topic, short_digest_of,
 };
 use foldhash::fast::RandomState;
 use parking_lot::{Mutex, MutexGuard};
@@ -49,6 +52,8 @@ struct StateTables {
     evicted: u64,
     /// Whether a message was ever left with its source.
     has_left: bool,
+    /// Whether a message that had passed the steps was ever not delivered.
+    has_undelivered: bool,
 }
 
 #[derive(Debug)]
@@ -59,6 +64,9 @@ struct StateEntry {
     /// The value of [`StateTables::writes`].
     number: u64,
     is_retained: bool,
+    /// The digest of the topic of the message, and its time of arrival.
+    topic: u32,
+    received: Timestamp,
     message: Option<Arc<PendingMessage>>,
 }
 
@@ -94,6 +102,7 @@ pub(crate) struct StateAccess<'a> {
     /// Whether the message is retained. It is then no repeat of an equal message without the retain
     /// flag, because the destination has not retained that one.
     pub(super) is_retained: bool,
+    pub(super) received: Timestamp,
     /// The unsettled messages that the running step has recalled.
     recalled: Vec<Arc<PendingMessage>>,
     /// Set if a step has remembered this message.
@@ -129,6 +138,16 @@ impl StepMemory {
         self.tables().has_left = true;
     }
 
+    /// A message of the route with this `generation` has passed its steps, and will not be delivered.
+    pub(super) fn note_undelivered(&self, generation: u64, topic: &Topic, received: Timestamp) {
+        let key = undelivered_key(generation, topic_digest(topic));
+        let mut access = StateAccess::new(self, topic, Duration::ZERO);
+        let newest = self.tables().get(&key).map(|entry| entry.received);
+        access.received = received.max(newest.unwrap_or_default());
+        access.write(key, &[], None);
+        self.tables().has_undelivered = true;
+    }
+
     /// How many keys are remembered, and how many were forgotten for lack of memory.
     pub(crate) fn keys(&self) -> (u64, u64) {
         let tables = self.tables();
@@ -144,6 +163,19 @@ impl StepMemory {
 // === impl StateTables ===
 
 impl StateTables {
+    fn get(&self, key: &KeyDigest) -> Option<&StateEntry> {
+        self.young.get(key).or_else(|| self.old.get(key))
+    }
+
+    /// Whether the message of `entry`, or a later one of its topic, was not delivered.
+    fn is_undelivered(&self, generation: u64, entry: &StateEntry) -> bool {
+        if !self.has_undelivered {
+            return false;
+        }
+        let newest = self.get(&undelivered_key(generation, entry.topic));
+        newest.is_some_and(|it| it.number > entry.number && it.received >= entry.received)
+    }
+
     fn remove(&mut self, key: &KeyDigest) -> Option<StateEntry> {
         let young = self.young.remove(key);
         let young = young.inspect(|entry| self.young_bytes -= entry.size());
@@ -219,6 +251,7 @@ impl<'a> StateAccess<'a> {
             bypass: false,
             was_left: false,
             is_retained: false,
+            received: Timestamp::from_millis(0),
             recalled: Vec::new(),
             own: None,
             followed: Vec::new(),
@@ -274,6 +307,8 @@ impl<'a> StateAccess<'a> {
             at: self.time(),
             number: tables.writes,
             is_retained: self.is_retained,
+            topic: topic_digest(self.topic),
+            received: self.received,
             message,
         };
         tables.insert(key, entry, self.memory.max_bytes);
@@ -291,8 +326,7 @@ impl StepState for StateAccess<'_> {
         if self.is_retained && !entry.is_retained {
             return None;
         }
-        let clearing = self.clearing_key(generation);
-        let clearing = (tables.young.get(&clearing)).or_else(|| tables.old.get(&clearing));
+        let clearing = tables.get(&self.clearing_key(generation));
         if clearing.is_some_and(|clearing| clearing.number > entry.number) {
             return None;
         }
@@ -307,6 +341,7 @@ impl StepState for StateAccess<'_> {
         let remembered = Remembered {
             value: Bytes::copy_from_slice(&entry.value),
             age: self.time().abs_diff(entry.at),
+            is_undelivered: tables.is_undelivered(generation, &entry),
         };
         tables.insert(key, entry, self.memory.max_bytes);
         Some(remembered)
@@ -338,6 +373,14 @@ impl StepState for StateAccess<'_> {
             None => Err(StepError::new("the step has not declared its durability")),
         }
     }
+}
+
+fn topic_digest(topic: &Topic) -> u32 {
+    short_digest_of(topic.as_str().as_bytes())
+}
+
+fn undelivered_key(generation: u64, topic: u32) -> KeyDigest {
+    digest([generation, u64::MAX, 2], &topic.to_le_bytes())
 }
 
 fn left_key(message: &Message) -> KeyDigest {

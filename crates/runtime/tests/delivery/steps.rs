@@ -42,6 +42,31 @@ async fn i24_the_counters_the_trail_and_a_tap_say_which_step_has_dropped_a_messa
 }
 
 #[tokio::test(start_paused = true)]
+async fn i44_a_change_that_has_become_a_dead_letter_passes_again_once() {
+    let (fixture, _) = start(stores(), vec![TextStep::Changed], Vec::new());
+    fixture.go_live().await;
+    fixture.sink().policy(|_| SinkReply::Refuse(0x99));
+    arrive(&fixture, &["open"]);
+    fixture.waits(0, (0, 0, 1)).await;
+    fixture.sink().policy(|_| SinkReply::Accept);
+    arrive(&fixture, &["open", "open", "closed"]);
+    gets(&fixture, 0, &["open", "closed"]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn i44_a_full_queue_that_drops_an_older_change_lets_no_repeat_pass() {
+    let setup = stores().queue(2, OnFull::DropOldest);
+    let (fixture, _) = start(setup, vec![TextStep::Changed], Vec::new());
+    for (payload, count) in ["1", "2", "3", "3", "3"].into_iter().zip(1..) {
+        arrive(&fixture, &[payload]);
+        fixture.acknowledges(count).await;
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+    fixture.go_live().await;
+    gets(&fixture, 0, &["2", "3"]).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn i07_a_repeat_is_acknowledged_only_when_its_first_copy_has_settled() {
     let (fixture, _) = start(
         stores().stopped_clock(),

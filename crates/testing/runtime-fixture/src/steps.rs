@@ -81,7 +81,11 @@ impl Step for TextStep {
                 let parts = text.split(',').map(|part| Payload::new(part.to_owned()));
                 StepOutput::Replace(parts.collect())
             }
-            Self::Changed if state.recall(key).is_some_and(|last| last.value == bytes) => {
+            Self::Changed
+                if state
+                    .recall(key)
+                    .is_some_and(|last| last.value == bytes && !last.is_undelivered) =>
+            {
                 StepOutput::Drop
             }
             Self::Changed => {

@@ -17,6 +17,7 @@ use bytes::Bytes;
 pub(crate) struct TestChain {
     steps: Vec<(Arc<dyn Step>, MapState)>,
     pub(crate) headers: UserProperties,
+    pub(crate) is_retained: bool,
     /// The fuel that the last message took.
     pub(crate) work: u64,
 }
@@ -64,6 +65,15 @@ impl TestChain {
         }
     }
 
+    /// None of the messages that have passed has been delivered.
+    pub(crate) fn lose_all(&mut self) {
+        for (_, state) in &mut self.steps {
+            for remembered in state.0.values_mut() {
+                remembered.is_undelivered = true;
+            }
+        }
+    }
+
     pub(crate) fn passes(&mut self, topic: &str, payload: impl AsRef<[u8]>) -> bool {
         !self.run_on(topic, payload.as_ref()).unwrap().is_empty()
     }
@@ -86,6 +96,7 @@ impl TestChain {
                     arrival: StepArrivalKind::First,
                     payload: &payload,
                     is_revision: false,
+                    is_retained: self.is_retained,
                     work_left: &work,
                 };
                 let output = step.apply(&input, state);
@@ -108,7 +119,11 @@ impl StepState for MapState {
     }
 
     fn remember(&mut self, key: &[u8], value: Bytes) {
-        let age = Duration::ZERO;
-        self.0.insert(key.to_vec(), Remembered { value, age });
+        let remembered = Remembered {
+            value,
+            age: Duration::ZERO,
+            is_undelivered: false,
+        };
+        self.0.insert(key.to_vec(), remembered);
     }
 }

@@ -187,6 +187,7 @@ fn increases(
             arrival: StepArrivalKind::First,
             payload: &Payload::new(format!("[{millis},{}]", decimal(count))),
             is_revision: false,
+            is_retained: false,
             work_left: &Cell::new(1_000_000),
         };
         let Ok(StepOutput::Replace(timed)) = own_time.apply(&input, &mut state) else {

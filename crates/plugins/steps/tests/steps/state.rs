@@ -131,3 +131,36 @@ fn dedupe_tells_long_ids_apart_and_fails_without_an_id() {
     let error = dedupe(Some("[$topic, .seq]")).run("{}").unwrap_err();
     assert!(error.contains("`id` gave null"), "{error}");
 }
+
+#[test]
+fn i44_dedupe_drops_no_retained_message_that_changes_its_topic() {
+    let mut step = dedupe(None);
+    step.is_retained = true;
+    let passed = ["on", "on", "off", "on", "on"].map(|it| step.passes("valve", it));
+    assert_eq!(passed, [true, false, true, true, false]);
+    step.wait(600);
+    assert!(step.passes("valve", "on"));
+
+    let mut step = dedupe(Some(".id"));
+    step.is_retained = true;
+    let (first, edited) = (r#"{"id":1,"v":1}"#, r#"{"id":1,"v":2}"#);
+    let messages = [("a", first), ("b", first), ("a", first), ("a", edited)];
+    let passed = messages.map(|(topic, payload)| step.passes(topic, payload));
+    assert_eq!(passed, [true, true, false, true]);
+}
+
+#[test]
+fn i44_only_a_state_that_was_not_delivered_passes_again() {
+    let mut retained = dedupe(None);
+    retained.is_retained = true;
+    for (mut step, passes_again) in [
+        (on_change(|_| ()), true),
+        (retained, true),
+        (dedupe(None), false),
+    ] {
+        assert!(step.passes("valve", "open"));
+        step.lose_all();
+        assert_eq!(step.passes("valve", "open"), passes_again);
+        assert!(!step.passes("valve", "open"));
+    }
+}

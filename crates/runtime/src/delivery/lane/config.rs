@@ -265,6 +265,11 @@ impl LaneConfig {
         ended: Timestamp,
         took: Duration,
     ) {
+        if let Some(steps) = &self.steps
+            && is_undelivered(outcome)
+        {
+            steps.route.note_undelivered(&self.memory.steps, stored);
+        }
         self.trail.record(&stored.message, || {
             let sent_to = sent_to.unwrap_or_else(|| self.sent_to(stored));
             TrailRecord {
@@ -277,5 +282,20 @@ impl LaneConfig {
                 )
             }
         });
+    }
+}
+
+/// Whether the destination lacks a message that the steps have passed, and nothing has taken its place.
+const fn is_undelivered(outcome: MessageOutcome) -> bool {
+    match outcome {
+        MessageOutcome::Dropped(
+            DropPolicy::Step(_) | DropPolicy::Skipped | DropPolicy::Replaced,
+        )
+        | MessageOutcome::Delivered
+        | MessageOutcome::Sent
+        | MessageOutcome::Merged(_) => false,
+        MessageOutcome::DeadLetter(_)
+        | MessageOutcome::Dropped(_)
+        | MessageOutcome::Discarded(_) => true,
     }
 }

@@ -484,7 +484,11 @@ fn after_a_flapping_line(round_trip: u64, connects_per_minute: usize, denied: u6
     scene.run(120, |scene| {
         if scene.now.is_multiple_of(100) {
             let topic = scene.now / 100 % 100;
-            let prefix = if topic < denied { "denied" } else { "permitted" };
+            let prefix = if topic < denied {
+                "denied"
+            } else {
+                "permitted"
+            };
             scene.publish(&format!("{prefix}/{topic}"), 10);
         }
     });
