@@ -505,7 +505,7 @@ routes:
       # bridge forwards the retained messages that are published later.
       # `always` is like `forward`, but asks for them again with each connection. Use it if devices publish
       # retained messages with QoS 0, because the bridge misses those while it is disconnected.
-      retained_replays: forward
+      retained_replays: auto
 
     # forward   from the source to the destinations
     # both      also back, as the route telemetry-back with the binding `back`. This needs exactly one binding, without

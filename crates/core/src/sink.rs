@@ -312,6 +312,8 @@ pub struct Envelope {
     /// The parameter by which the destination decides which of two messages is the newer one. A time of
     /// arrival in it does not fall when the clock is set back (I42).
     pub ordering_parameter: Option<String>,
+    /// Whether a message replaces the earlier one of its key at the destination.
+    pub upserts: bool,
     /// The key of a message. With `None`, as for MQTT, it is the topic at the destination, and the
     /// sink sends all messages in their order.
     pub order_by: Option<OrderBy>,

@@ -336,46 +336,43 @@ fn is_ordered_by_source(route: &RouteSpec) -> bool {
     route.ordered_by.as_ref() == Some(&route.source)
 }
 
-fn skips_replays(route: &RouteSpec) -> bool {
-    route.retained_replays == ReplayPolicy::Skip
-}
-
-/// Which of the routes that a subscription feeds skip its retained messages, if any.
+/// Which of the bindings that a subscription feeds skip its retained messages, if any.
 fn skipped_by(fed: &[&RouteSpec]) -> Option<SkippedBy> {
-    match fed.iter().filter(|route| skips_replays(route)).count() {
-        0 => None,
-        count if count == fed.len() => Some(SkippedBy::All),
-        _ => Some(SkippedBy::Some),
+    if !fed.iter().any(|route| route.skips_replays()) {
+        None
+    } else if fed.iter().any(|route| route.takes_replays()) {
+        Some(SkippedBy::Some)
+    } else {
+        Some(SkippedBy::All)
     }
 }
 
 /// The bindings and route filters that get the messages of a subscription, one line each. If a line
 /// is new, the session subscribes again, so that the broker sends the retained messages once more.
 fn audience(asked: &Subscription, fed: &[&RouteSpec]) -> String {
-    let bindings = fed
-        .iter()
-        .filter(|route| !skips_replays(route))
-        .flat_map(|route| {
-            // `except` is part of the line: after a change, the binding needs the retained messages
-            // that `except` has left out before.
-            let except = route.except.iter().map(|filter| format!(" -{filter}"));
-            let except: String = except.collect();
-            // The lines have ids, so that a rename changes nothing.
-            let bindings = route.bindings.iter().filter(|binding| !binding.retired);
-            bindings.flat_map(move |binding| {
-                let route_id = &binding.queue_key.route;
-                let sink = binding.sink_id();
-                // A new filter of a route may have no subscription of its own.
-                let filters = route.subscriptions.iter().map(|wanted| &wanted.filter);
-                let filters = filters.filter(|filter| filter.overlaps(&asked.filter));
-                let prefix = DesiredSubscriptions::ROUTE_FILTER;
-                let lines = filters.map(move |filter| format!("{prefix}{route_id} {filter}"));
-                // The brokers may differ when `ordered_by` is added.
-                let lines =
-                    lines.chain(is_ordered_by_source(route).then(|| format!("={route_id}")));
-                lines.chain([format!("{sink} {} {route_id}{except}", binding.topic)])
-            })
-        });
+    let bindings = fed.iter().flat_map(|route| {
+        // `except` is part of the line: after a change, the binding needs the retained messages
+        // that `except` has left out before.
+        let except = route.except.iter().map(|filter| format!(" -{filter}"));
+        let except: String = except.collect();
+        // The lines have ids, so that a rename changes nothing.
+        let bindings = route
+            .bindings
+            .iter()
+            .filter(|binding| !binding.retired && route.replays_to(binding));
+        bindings.flat_map(move |binding| {
+            let route_id = &binding.queue_key.route;
+            let sink = binding.sink_id();
+            // A new filter of a route may have no subscription of its own.
+            let filters = route.subscriptions.iter().map(|wanted| &wanted.filter);
+            let filters = filters.filter(|filter| filter.overlaps(&asked.filter));
+            let prefix = DesiredSubscriptions::ROUTE_FILTER;
+            let lines = filters.map(move |filter| format!("{prefix}{route_id} {filter}"));
+            // The brokers may differ when `ordered_by` is added.
+            let lines = lines.chain(is_ordered_by_source(route).then(|| format!("={route_id}")));
+            lines.chain([format!("{sink} {} {route_id}{except}", binding.topic)])
+        })
+    });
     let bindings: BTreeSet<_> = bindings.collect();
     if bindings.is_empty() {
         return DesiredSubscriptions::NO_AUDIENCE.to_owned();

@@ -108,6 +108,7 @@ impl TransportProvider for PostgresTransport {
         let mut target = RowTransport.read_binding(section, route, envelope)?;
         binding::remove_headers(section, &mut target.envelope);
         target.envelope.ordering_parameter = binding::ordering_parameter(&target.envelope.settings);
+        target.envelope.upserts = binding::upsert(&target.envelope.settings).is_some();
         Some(target)
     }
 

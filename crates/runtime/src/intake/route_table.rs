@@ -15,7 +15,7 @@ use crate::delivery::binding::in_one_order;
 use crate::steps::{BindingSteps, EmittedResult, RouteState, RouteSteps};
 use crate::telemetry::unrouted::UnroutedMessages;
 use crate::topology::{DrainStage, RetirementProgress, Topology};
-use crate::{ArchivePolicy, BindingSpec, ReplayPolicy, RouteSpec};
+use crate::{ArchivePolicy, BindingSpec, RouteSpec};
 
 /// The routes of one session at one moment.
 #[derive(Debug)]
@@ -431,7 +431,7 @@ impl RouteTable {
         let before = bindings.len();
         bindings.retain(|binding| {
             self.route_of(binding)
-                .is_none_or(|route| route.retained_replays != ReplayPolicy::Skip)
+                .is_none_or(|route| route.replays_to(&binding.config().spec))
         });
         bindings.len() < before
     }

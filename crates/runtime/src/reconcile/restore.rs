@@ -429,10 +429,7 @@ pub(crate) async fn fetch(
 
 /// The routes that cannot skip replays, although they should.
 pub(crate) fn unrecognised_replays(topology: &Topology) -> impl Iterator<Item = Symptom> {
-    let skipping = topology
-        .routes
-        .iter()
-        .filter(|route| route.retained_replays == ReplayPolicy::Skip);
+    let skipping = topology.routes.iter().filter(|route| route.skips_replays());
     skipping.filter_map(|route| {
         let (source, _) = topology.sources.get(&route.source)?;
         let mut filters = source.retained().unrecognised_replays().into_iter();

@@ -96,9 +96,9 @@ pub struct SourceSection {
     /// routes in opposite directions get this option without the field; it needs one connection, no
     /// shared subscription, and on MQTT 3.1.1 the bridge bit.
     pub no_local: bool,
-    /// What happens to the retained messages that the broker sends because the bridge subscribes; `skip`
-    /// suits a destination that takes each message for an event.
-    #[schemars(extend("default" = "forward"))]
+    /// What happens to the retained messages that the broker sends because the bridge subscribes; with `auto`,
+    /// only a destination that keeps a state gets them.
+    #[schemars(extend("default" = "auto"))]
     pub retained_replays: ReplayPolicy,
 }
 

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_config::types::rate;
+use bridge_core::mqtt_header::HeaderPolicy;
 use bridge_core::{
     AckPacket, BatchLimits, BindingKey, Bytes, Durability, Envelope, Message, MessageStage, Name,
     OrderBy, QoS, Quantity, QueueId, ReasonCode, Step, StepId, StoredMessage, Subscription,
@@ -242,6 +243,25 @@ impl RouteSpec {
         fed.any(|binding| binding.retain == RetainPolicy::Always)
     }
 
+    /// Whether `binding` gets the retained messages that the source sends after a subscription.
+    pub fn replays_to(&self, binding: &BindingSpec) -> bool {
+        match self.retained_replays {
+            ReplayPolicy::Auto => binding.keeps_state(),
+            ReplayPolicy::Forward | ReplayPolicy::Always => true,
+            ReplayPolicy::Skip => false,
+        }
+    }
+
+    /// Whether one of its bindings gets these messages.
+    pub fn takes_replays(&self) -> bool {
+        self.bindings.iter().any(|binding| self.replays_to(binding))
+    }
+
+    /// Whether one of its bindings does not get these messages.
+    pub fn skips_replays(&self) -> bool {
+        !self.bindings.iter().all(|binding| self.replays_to(binding))
+    }
+
     /// The response topics that `binding` of this route carries, for requests that go the other way.
     pub fn response_topics(&self, binding: &BindingSpec) -> impl Iterator<Item = ResponseTopic> {
         self.filters().flat_map(|filter| {
@@ -272,11 +292,13 @@ impl RouteSpec {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ReplayPolicy {
-    /// They are forwarded like other messages.
+    /// A destination that keeps a state gets them, such as a broker or a table with `upsert`. One that takes
+    /// each message for an event does not.
     #[default]
+    Auto,
+    /// Each destination gets them, for a new filter or a new binding.
     Forward,
-    /// Like `forward`, and the bridge asks for them with each connection. So it also learns of values
-    /// with QoS 0 that were published while it was not connected.
+    /// Each destination gets all of them with each connection.
     Always,
     /// They are left out. Retained messages that are published later are forwarded.
     Skip,
@@ -331,6 +353,13 @@ impl BindingSpec {
     /// The id of the destination session. A rename does not change it.
     pub fn sink_id(&self) -> Name {
         QueueId::of(&self.queue_key).map_or_else(|| self.sink.clone(), |id| id.session)
+    }
+
+    /// Whether the destination keeps the last message of a topic, or passes the retain flag on to a broker.
+    fn keeps_state(&self) -> bool {
+        self.retain != RetainPolicy::Never
+            || self.envelope.upserts
+            || self.envelope.mqtt_header == HeaderPolicy::Add
     }
 
     /// Says that `max_in_flight` limits a backlog, and what would help.

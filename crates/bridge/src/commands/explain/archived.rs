@@ -15,7 +15,7 @@ use bridge_core::{
 };
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{MessageQuery, OriginalView};
-use bridge_runtime::{ReplayPolicy, RouteSpec, StepResult, StepTrial};
+use bridge_runtime::{RouteSpec, StepResult, StepTrial};
 use bridge_service::Config;
 use data_encoding::BASE64;
 use serde::Serialize;
@@ -250,7 +250,7 @@ impl<'a> BindingTrial<'a> {
     ) -> Vec<TrialResult> {
         let now: Timestamp = id.created_at();
         let mut results = self.trial.advance_to(now);
-        let is_skipped = original.replay && self.route.retained_replays == ReplayPolicy::Skip;
+        let is_skipped = original.replay && !self.route.takes_replays();
         if original.session == self.source && self.route.matches(&message.topic) && !is_skipped {
             results.extend(self.trial.receive(StoredMessage::new(
                 id,

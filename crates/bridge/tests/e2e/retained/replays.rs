@@ -66,10 +66,11 @@ async fn disturb(
 #[ignore = "long suite: it cuts the line or restarts the bridge 36 times"]
 async fn a_resumed_source_sends_its_values_once_or_not_at_all_and_published_ones_always() {
     let (only_skipping, also_skipping) = (skipping("all"), skipping("events"));
+    let forwarding = ALL.replace("] }", "], retained_replays: forward }");
     let cases: [(&[&str], usize); 3] = [
-        (&[ALL], 200),
+        (&[&forwarding], 200),
         (&[&only_skipping], 0),
-        (&[ALL, &also_skipping], 200),
+        (&[&forwarding, &also_skipping], 200),
     ];
     // With the bridge bit, nothing marks a replay.
     for protocol in [PROTOCOLS[0], PROTOCOLS[1]] {
@@ -91,7 +92,7 @@ async fn a_resumed_source_sends_its_values_once_or_not_at_all_and_published_ones
             let is_sent = protocol != PROTOCOLS[0] || replayed > 0;
             assert_eq!(
                 skipped >= 200,
-                is_sent && routes != [ALL],
+                is_sent && routes != [&forwarding],
                 "{protocol} {routes:?}: {skipped}"
             );
 
@@ -100,6 +101,32 @@ async fn a_resumed_source_sends_its_values_once_or_not_at_all_and_published_ones
             eventually("all have arrived", || app.accepted().len() >= expected).await;
             assert_eq!(app.accepted().len(), expected, "{protocol} {routes:?}");
         }
+    }
+}
+
+#[cfg(feature = "http")]
+#[tokio::test]
+async fn i43_by_default_a_broker_gets_the_replays_and_a_webhook_beside_it_does_not() {
+    for protocol in [PROTOCOLS[0], PROTOCOLS[1]] {
+        let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+        let app = HttpApp::start().await;
+        retain(source.port(), "v", 20, "old alarm").await;
+        let sessions = [
+            mqtt("plant", &source.url(), protocol),
+            mqtt("cloud", &cloud.url(), protocol),
+            ("app", format!("url: 'http://127.0.0.1:{}'", app.port())),
+        ];
+        let route = ALL.replace("out:", "states: { session: cloud }, out:");
+        let _bridge = start_bridge(&sessions, &[&route]).await;
+        until_same_values(cloud.port(), source.port()).await;
+        publish(
+            source.port(),
+            [RawPublish::new("v/0", "new alarm").retained()],
+        )
+        .await;
+        eventually("the new one is posted", || !app.accepted().is_empty()).await;
+        let bodies: Vec<_> = app.accepted().into_iter().map(|(_, body)| body).collect();
+        assert_eq!(bodies, ["new alarm"], "{protocol}");
     }
 }
 

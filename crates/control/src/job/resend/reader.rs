@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bridge_core::{BindingKey, MessageId, OriginalRef, RedriveOrigin, StoredMessage, Timestamp};
-use bridge_runtime::{ReplayPolicy, ResendTrial, RouteSpec, StepFailure, StepResult};
+use bridge_runtime::{ResendTrial, RouteSpec, StepFailure, StepResult};
 use bridge_trail::{
     ArchiveQuery, ArchiveReport, ArchiveScan, ArchiveSnapshot, ArchivedMessage, GapCause,
     IntegrityError, IntegrityErrorKind, ReceiveKind, TrailGap, TrailPosition,
@@ -345,7 +345,7 @@ impl OriginalReader {
 /// Whether the steps of `route` have got this message when it arrived.
 fn takes(route: &RouteSpec, original: &ArchivedMessage) -> bool {
     route.takes_archived(original)
-        && !(original.kind == ReceiveKind::Replay && route.retained_replays == ReplayPolicy::Skip)
+        && (original.kind != ReceiveKind::Replay || route.takes_replays())
 }
 
 fn stored_of(route: &RouteSpec, original: ArchivedMessage) -> StoredMessage {
