@@ -77,8 +77,8 @@ pub use reason::{Reason, ReasonCode, Refusal};
 pub use receipt::{AckRun, Acknowledge, AcknowledgeMany, Receipt};
 pub use replicas::{PeerPage, PeerQueues, PeerReplica, Replicas};
 pub use retained::record::{
-    OfferState, RecordSequence, RetainedDigest, RetainedKey, RetainedOrigin, RetainedRecord,
-    TwoWayState, digest_of, short_digest_of,
+    OfferState, OneWayState, RecordSequence, RetainedDigest, RetainedKey, RetainedOrigin,
+    RetainedRecord, TwoWayState, digest_of, short_digest_of,
 };
 pub use retained::records::{RetainedEntry, RetainedRecords, RetainedUsage, UnsavedRecords};
 pub use retained::{FetchPurpose, RetainedError, RetainedReplay, RetainedRequest};

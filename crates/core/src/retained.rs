@@ -58,6 +58,9 @@ pub enum FetchPurpose {
     /// An old backlog may have replaced them at a destination. On two-way topics, the source leaves out
     /// those that the bridge itself has published there.
     AfterBacklog,
+    /// The source was not connected for a while. It sends only the messages of one-way topics that differ from those
+    /// that the bindings have got, and only if it can tell them from new messages.
+    CatchUp,
 }
 
 /// Why a source has not sent all its retained messages.

@@ -150,6 +150,18 @@ pub trait RetainedSource: Send + Sync {
         Box::pin(async { Err(RetainedError::Unsupported) })
     }
 
+    /// Completes when the source has another connection than `earlier`, and can
+    /// [catch up](crate::FetchPurpose::CatchUp). Returns the number of this connection. The default never completes.
+    fn connected_after(&self, earlier: Option<u64>) -> BoxFuture<'_, u64> {
+        let _ = earlier;
+        Box::pin(std::future::pending())
+    }
+
+    /// Whether a fetch has overflowed the server. The source does not catch up until a resync has succeeded.
+    fn has_overflowed(&self) -> bool {
+        false
+    }
+
     /// The filters whose retained messages have arrived without the mark of a [`RetainedReplay`].
     fn unrecognised_replays(&self) -> Vec<TopicFilter> {
         Vec::new()

@@ -2,6 +2,7 @@
 //! route that takes them.
 
 mod bundles;
+mod catch_up;
 mod named_headers;
 mod retained_order;
 mod route_table;
@@ -242,6 +243,7 @@ impl Intake {
             () = self.record_discarded() => {}
             _ = self.serve(&stop) => {}
             () = self.run_timers(), if !self.is_substitute => {}
+            () = self.catch_up(), if !self.is_substitute => {}
         }
         self.store.resources().delay_puts(&self.session, None);
         unless(stop.deadline_passed.cancelled(), self.send_urgent_results()).await;

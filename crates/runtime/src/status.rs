@@ -288,6 +288,7 @@ impl StatusReader {
         symptoms.extend(retired::check(&topology, &service, &mut status));
         symptoms.extend(topology.unrouted.symptoms());
         symptoms.extend(restore::unrecognised_replays(&topology));
+        symptoms.extend(restore::overflowed_fetches(&topology));
         let retained = self.store.retained.usage();
         symptoms.extend(restore::retained_records_full(retained, now.wall));
         symptoms.push(diagnosis::trail(self.trail.problem(), self.trail.lost()));

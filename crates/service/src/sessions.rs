@@ -292,6 +292,10 @@ pub(crate) fn wanted(config: &Config, name: &Name) -> DesiredSubscriptions {
             .any(|route| route.retained_replays == ReplayPolicy::Always)
         {
             desired.always_replayed.insert(asked.filter.clone());
+        } else if fed.iter().any(|route| route.catches_up())
+            && !fed.iter().any(|route| route.is_two_way())
+        {
+            desired.catching_up.insert(asked.filter.clone());
         }
         desired
             .audiences

@@ -20,6 +20,8 @@ pub struct DesiredSubscriptions {
     pub skipped: BTreeMap<TopicFilter, SkippedBy>,
     /// The filters whose retained messages are requested with each connection.
     pub always_replayed: BTreeSet<TopicFilter>,
+    /// The one-way filters whose changed retained messages are fetched after each gap.
+    pub catching_up: BTreeSet<TopicFilter>,
     /// The filters of the routes with a binding that retains every message.
     pub always_retained: BTreeSet<TopicFilter>,
     /// The filters of two-way routes whose order this broker decides. They have no No Local: the

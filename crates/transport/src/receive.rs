@@ -41,6 +41,7 @@ use crate::dial::gate::WriterPermit;
 use crate::drop_counter::DropCounter;
 use crate::publish::{WriterRole, WriterShared};
 use crate::retained::echoes::{SessionRecords, TwoWayTopics};
+use crate::retained::one_way::OneWayTopics;
 use crate::retained::values_file;
 use crate::role::ConnectionRole;
 use crate::session::MqttSession;
@@ -191,12 +192,18 @@ impl MqttReader {
             ),
             clock: Arc::clone(&clock),
         };
+        let one_way = OneWayTopics::new(&records, is_exclusive);
         let two_way = TwoWayTopics::new(records, config.client_id.clone(), is_exclusive);
         let acks = Arc::new(AckSender::new(Arc::clone(&line), Arc::clone(&counters)));
         let drops = DropCounter::new(&config, &line, &counters, &clock, state.own.clone(), true);
         let session = WriterShared::new(config, counters, line, role.clone(), two_way, drops);
-        let subscriptions =
-            SubscriberShell::new(wanted, tuning.resubscribe, acks.clone(), session.clone());
+        let subscriptions = SubscriberShell::new(
+            wanted,
+            tuning.resubscribe,
+            acks.clone(),
+            session.clone(),
+            one_way,
+        );
         let subscriptions = Arc::new(subscriptions);
         let reception = Arc::new(Reception {
             inbox: Inbox::new(INBOX_MAX_QOS0, INBOX_MAX_BYTES),
@@ -423,6 +430,26 @@ impl RetainedSource for MqttReader {
             let result = self.reception.closed.run_until_cancelled(result).await;
             result.unwrap_or(Err(RetainedError::Interrupted))
         })
+    }
+
+    fn connected_after(&self, earlier: Option<u64>) -> BoxFuture<'_, u64> {
+        Box::pin(async move {
+            let records = Arc::clone(&self.session.two_way().records().all);
+            records.loaded().await;
+            loop {
+                let announced = self.subscriptions.next_announcement();
+                let connection = self.session.counters.connects.get();
+                let can_fetch = self.subscriptions.subscriber().can_fetch();
+                if can_fetch && Some(connection) != earlier && self.subscriptions.is_answered() {
+                    return connection;
+                }
+                announced.await;
+            }
+        })
+    }
+
+    fn has_overflowed(&self) -> bool {
+        self.subscriptions.one_way().has_overflowed()
     }
 
     fn unrecognised_replays(&self) -> Vec<TopicFilter> {

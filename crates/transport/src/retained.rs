@@ -1,8 +1,9 @@
-//! Keeps the retained messages of two-way routes from going back to the broker that they came from. For the
-//! design see `docs/dev/design-mqtt.md#two-way-routes`.
+//! Decides which of the retained messages that a broker sends again the routes need. For the design see
+//! `docs/dev/design-mqtt.md#catching-up` and `docs/dev/design-mqtt.md#two-way-routes`.
 
 pub(crate) mod echoes;
 mod marks;
+pub(crate) mod one_way;
 mod rules;
 pub(crate) mod values_file;
 mod window;

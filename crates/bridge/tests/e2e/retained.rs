@@ -1,5 +1,6 @@
 //! Retained messages.
 
+mod catch_up;
 mod fetch;
 mod other_brokers;
 mod redrive;

@@ -34,7 +34,7 @@ pub struct RetainedRecord {
     /// When the bridge received the newest retained message that this broker has accepted. It is
     /// zero if that is not known.
     pub received: Timestamp,
-    /// What a two-way route knows about the topic.
+    /// What a two-way route knows about the topic. A [`OneWayState`] is stored in the same place.
     pub two_way: TwoWayState,
 }
 
@@ -58,6 +58,19 @@ pub struct TwoWayState {
     pub is_contested: bool,
 }
 
+/// Which retained message of a one-way topic the bindings have got from their source.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct OneWayState {
+    /// The latest payload, unless the bindings may have another one.
+    pub payload: Option<RetainedDigest>,
+    /// A digest of these bindings.
+    pub receivers: u32,
+    /// Counts the messages, so that a settlement can be matched with the latest one. It wraps.
+    pub number: u8,
+    /// Whether all bindings have stored or delivered the message.
+    pub is_settled: bool,
+}
+
 /// Who has published a retained message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum RetainedOrigin {
@@ -68,6 +81,10 @@ pub enum RetainedOrigin {
     Forwarded,
     /// The bridge.
     Bridge,
+    /// The state is a [`OneWayState`] that has not settled.
+    OneWayOpen,
+    /// The state is a [`OneWayState`] that has settled.
+    OneWaySettled,
 }
 
 /// What has become of the latest retained message that the bridge has offered to a broker.
@@ -190,6 +207,42 @@ impl RetainedRecord {
 // === impl TwoWayState ===
 
 impl TwoWayState {
+    /// Whether a two-way route needs this state.
+    pub fn is_two_way(self) -> bool {
+        self != Self::default() && self.to_one_way().is_none()
+    }
+
+    pub(super) const fn to_one_way(self) -> Option<OneWayState> {
+        let is_settled = match self.origin {
+            RetainedOrigin::OneWayOpen => false,
+            RetainedOrigin::OneWaySettled => true,
+            RetainedOrigin::Client | RetainedOrigin::Forwarded | RetainedOrigin::Bridge => {
+                return None;
+            }
+        };
+        Some(OneWayState {
+            payload: self.payload,
+            receivers: self.receivers,
+            number: self.number,
+            is_settled,
+        })
+    }
+
+    pub(super) fn of_one_way(state: OneWayState) -> Self {
+        let origin = if state.is_settled {
+            RetainedOrigin::OneWaySettled
+        } else {
+            RetainedOrigin::OneWayOpen
+        };
+        Self {
+            payload: state.payload,
+            origin,
+            receivers: state.receivers,
+            number: state.number,
+            ..Self::default()
+        }
+    }
+
     /// The stored form: `payload` and `pending` with 8 bytes each, `receivers` with 4, and then one byte
     /// for each of `origin`, `offer`, `number` and `is_contested`. Numbers are little-endian.
     pub fn to_bytes(self) -> [u8; 24] {
@@ -218,6 +271,8 @@ impl TwoWayState {
             RetainedOrigin::Client,
             RetainedOrigin::Forwarded,
             RetainedOrigin::Bridge,
+            RetainedOrigin::OneWayOpen,
+            RetainedOrigin::OneWaySettled,
         ];
         let offers = [
             OfferState::Closed,

@@ -16,7 +16,7 @@ use std::task::Waker;
 use futures_channel::oneshot;
 use parking_lot::Mutex;
 
-use super::record::{RecordSequence, RetainedKey, RetainedRecord, TwoWayState};
+use super::record::{OneWayState, RecordSequence, RetainedKey, RetainedRecord, TwoWayState};
 use crate::{MemoryBudget, Timestamp};
 
 /// How many forgotten records may still wait for their write.
@@ -191,6 +191,31 @@ impl RetainedRecords {
         if record != before {
             table.change(key, record, now);
             table.latest_two_way = table.latest;
+        }
+        result
+    }
+
+    /// The one-way state of a topic, with the number of its latest change.
+    pub fn one_way(&self, key: RetainedKey) -> Option<(RecordSequence, OneWayState)> {
+        let record = self.get(key)?;
+        Some((record.sequence, record.two_way.to_one_way()?))
+    }
+
+    /// Like [`Self::update`], for a one-way state. No message waits until this change is saved.
+    pub fn update_one_way<T>(
+        &self,
+        key: RetainedKey,
+        now: Timestamp,
+        change: impl FnOnce(&mut OneWayState) -> T,
+    ) -> T {
+        let mut table = self.0.lock();
+        let mut record = table.get(key).copied().unwrap_or_default();
+        let before = record.two_way.to_one_way().unwrap_or_default();
+        let mut state = before;
+        let result = change(&mut state);
+        if state != before {
+            record.two_way = TwoWayState::of_one_way(state);
+            table.change(key, record, now);
         }
         result
     }

@@ -220,9 +220,7 @@ impl RetainedFile {
             let forgotten = records.usage().forgotten;
             if records.needs_reserve() && now < self.grows_from {
                 self.is_incomplete = true;
-                changes
-                    .entries
-                    .retain(|(_, it)| it.two_way != TwoWayState::default());
+                changes.entries.retain(|(_, it)| it.two_way.is_two_way());
             }
             changes
                 .entries

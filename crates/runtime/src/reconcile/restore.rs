@@ -19,6 +19,7 @@ use tracing::{info, warn};
 pub(crate) use self::record::RestoreRecord;
 use self::record::RestoreStage;
 pub(crate) use self::save_interval::SaveIntervalRepair;
+use super::damping::FetchDamping;
 use crate::telemetry::condition::RECENT;
 use crate::topology::{SharedTopology, Topology};
 use crate::{BindingSpec, ConditionType, ReplayPolicy, RetainPolicy, RouteSpec, Symptom};
@@ -33,11 +34,6 @@ const RECORD_RETRY: Duration = Duration::from_secs(5);
 const OWN_VALUES_TIME: Duration = Duration::from_secs(1);
 /// A restore that waits so long for a backlog is logged.
 const LONG_WAIT: Duration = Duration::from_secs(30);
-/// This many restores in a row begin at once. A broker that keeps no sessions seems to lose its
-/// state with each connection, so further ones wait longer and longer.
-const UNDAMPED_RESTORES: u32 = 3;
-/// The longest such wait. After twice this time without a loss, the count begins again.
-const MAX_DAMPING: Duration = Duration::from_secs(600);
 
 /// For this long after a restore, the way back may still adopt messages from before the loss.
 const ADOPTION_TIME: Duration = Duration::from_secs(600);
@@ -61,7 +57,9 @@ impl Restorer {
             return self.give_up().await;
         }
         let started = self.clock.monotonic();
-        let (mut in_a_row, mut latest) = (0_u32, Duration::ZERO);
+        // A broker that keeps no sessions seems to lose its state with each connection.
+        let mut damping = FetchDamping::default();
+        let mut latest = Duration::ZERO;
         // The latest restore has left these out, because the source had not granted them, or
         // because their route was retired.
         let mut left_out: Vec<TopicFilter> = Vec::new();
@@ -95,14 +93,9 @@ impl Restorer {
             let is_partial = !left_out.is_empty();
             let can_complete = is_partial && self.is_any_granted(&left_out);
             if self.sink.state_lost() != handled || can_complete || is_interrupted {
-                if self.clock.monotonic().saturating_sub(latest) > MAX_DAMPING * 2 {
-                    in_a_row = 0;
-                }
                 adoptions = self.adoptions_on_way_back().filter(|_| !is_first);
                 let restore = async {
-                    if let Some(doublings) = in_a_row.checked_sub(UNDAMPED_RESTORES) {
-                        sleep(Duration::from_secs(1 << doublings.min(10)).min(MAX_DAMPING)).await;
-                    }
+                    sleep(damping.delay(self.clock.monotonic())).await;
                     self.restore(started, is_interrupted, is_first).await
                 };
                 // At the first connection, the source fetches for its new bindings, and records that itself.
@@ -111,7 +104,8 @@ impl Restorer {
                 } else {
                     self.recorded(restore).await
                 };
-                (in_a_row, latest) = (in_a_row.saturating_add(1), self.clock.monotonic());
+                latest = self.clock.monotonic();
+                damping.fetched(latest);
                 must_write_finished = true;
                 continue;
             }
@@ -255,7 +249,7 @@ impl Restorer {
     fn retired_two_way(&self) -> Vec<TopicFilter> {
         let topology = self.topology.current();
         let retired = topology.in_order().filter(|(route, spec, _)| {
-            self.connects(route, spec) && is_two_way(route) && (route.retired || spec.retired)
+            self.connects(route, spec) && route.is_two_way() && (route.retired || spec.retired)
         });
         let filters = retired.flat_map(|(route, ..)| filters_of(route));
         (filters.filter(|_| self.way_back(&topology).is_some())).collect()
@@ -444,17 +438,33 @@ pub(crate) fn unrecognised_replays(topology: &Topology) -> impl Iterator<Item = 
     })
 }
 
+/// The sources that do not catch up after a gap, because a fetch has overflowed their broker.
+pub(crate) fn overflowed_fetches(topology: &Topology) -> impl Iterator<Item = Symptom> {
+    let catching_up = topology
+        .routes
+        .iter()
+        .filter(|it| !it.retired && it.catches_up());
+    catching_up.filter_map(|route| {
+        let (source, _) = topology.sources.get(&route.source)?;
+        if !source.retained().has_overflowed() {
+            return None;
+        }
+        let summary = format!(
+            "route {} does not fetch the retained messages that change while source {} is away",
+            route.name, route.source
+        );
+        let symptom = Symptom::new(ConditionType::RetainedIncomplete, summary);
+        let cause = "they are so many that the broker may drop new messages during a fetch";
+        Some(symptom.because(cause).of_session(&route.source))
+    })
+}
+
 /// The condition that the records of retained topics have recently reached their limit.
 pub(crate) fn retained_records_full(usage: RetainedUsage, now: Timestamp) -> Option<Symptom> {
     usage.overflowed_at.filter(|at| now.since(*at) < RECENT)?;
     let summary = "the bridge has forgotten the older half of its records of retained topics";
     let cause = format!("the memory budget has room for {} records", usage.limit);
     Some(Symptom::new(ConditionType::RetainedRecordsFull, summary).because(cause))
-}
-
-/// Whether the session of a route also publishes to the topics that the route reads.
-fn is_two_way(route: &RouteSpec) -> bool {
-    route.subscriptions.iter().any(|asked| asked.no_local)
 }
 
 /// The topic filters of a route.

@@ -257,6 +257,25 @@ impl RouteSpec {
         self.bindings.iter().any(|binding| self.replays_to(binding))
     }
 
+    /// Whether the route fetches the retained messages that have changed while its source was not connected. A
+    /// route of QoS 2 does not, because a fetch after a crash could repeat a message.
+    pub fn catches_up(&self) -> bool {
+        let is_exactly_once = self
+            .subscriptions
+            .iter()
+            .any(|it| it.qos == QoS::ExactlyOnce);
+        self.retained_replays == ReplayPolicy::Auto
+            && self.takes_replays()
+            && !is_exactly_once
+            && !self.is_shared()
+            && !self.is_two_way()
+    }
+
+    /// Whether the session of the route also publishes to the topics that the route reads.
+    pub fn is_two_way(&self) -> bool {
+        self.subscriptions.iter().any(|asked| asked.no_local)
+    }
+
     /// Whether one of its bindings does not get these messages.
     pub fn skips_replays(&self) -> bool {
         !self.bindings.iter().all(|binding| self.replays_to(binding))
@@ -293,7 +312,7 @@ impl RouteSpec {
 #[serde(rename_all = "snake_case")]
 pub enum ReplayPolicy {
     /// A destination that keeps a state gets them, such as a broker or a table with `upsert`. One that takes
-    /// each message for an event does not.
+    /// each message for an event does not. After each new connection, the bridge fetches those that have changed.
     #[default]
     Auto,
     /// Each destination gets them, for a new filter or a new binding.

@@ -268,7 +268,7 @@ fn route(
         subscriptions,
         except: Vec::new(),
         unpack: Vec::new(),
-        retained_replays: bridge_runtime::ReplayPolicy::Forward,
+        retained_replays: bridge_runtime::ReplayPolicy::Auto,
         ordered_by: None,
         expect_every: None,
         trail_key: None,

@@ -24,6 +24,7 @@ use super::subscriptions::SubscriberShell;
 use crate::connection::MessageHandler;
 use crate::publish::{WriterHandler, WriterShared};
 use crate::retained::echoes::{ArrivalPath, ForwardDecision};
+use crate::retained::one_way::OneWayDecision;
 
 /// How long a full inbox may delay the answer to a published message.
 const ANSWER_DELAY: Duration = Duration::from_secs(1);
@@ -155,14 +156,24 @@ impl DeliveryHandler {
         (self.reception.discards).push_copy(message, self.reception.clock.wall());
     }
 
-    /// Applies the rules of two-way routes. Returns who gets the message if it is a replay, and its receipt;
-    /// `None` for an echo.
+    /// Applies the rules for retained messages and for echoes. Returns who gets the message if it is a replay, and
+    /// its receipt; `None` if no route needs it.
     fn pass(
         &self,
         message: &mut Message,
         arrival: ArrivalPath,
-        receipt: Receipt,
+        mut receipt: Receipt,
     ) -> Option<(Option<RetainedReplay>, Receipt)> {
+        let decision = self.subscriptions.one_way().receive(message, &arrival);
+        match decision {
+            OneWayDecision::Unchanged => {
+                self.subscriptions.subscriber().known_replay();
+                receipt.settled();
+                return None;
+            }
+            OneWayDecision::Forward(Some(record)) => receipt = record.follow(receipt),
+            OneWayDecision::Forward(None) => {}
+        }
         let passage = self.session.two_way().receive(message, arrival);
         match passage {
             ForwardDecision::Echo => {

@@ -336,6 +336,7 @@ impl SessionRole for &ReaderRole {
             self.known_filters.mark_outdated();
             self.drop_counter().forget();
             self.has_records.store(false, Ordering::Relaxed);
+            self.subscriptions.one_way().start();
         }
         if self.reception.is_kept {
             self.reception.inbox.forget_acknowledgeable();

@@ -19,7 +19,7 @@ mod subscribing;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::num::NonZeroU32;
 use std::ops::Range;
 use std::sync::Arc;
@@ -100,6 +100,8 @@ struct SubscriberConnection {
     had_records: bool,
     /// The broker has sent a subscription identifier.
     has_seen_identifier: bool,
+    /// The filters whose retained messages this connection has fetched for all bindings.
+    fetched_for_all: BTreeSet<TopicFilter>,
     /// A fetch has taken so long that the broker may have dropped published messages.
     was_slow: bool,
     /// An [`SubscriberEvent::Changed`] has come since the last [`Action::Load`].
@@ -242,6 +244,8 @@ pub(super) enum Effect {
     EndReplays,
     /// The SUBSCRIBE of a fetch is being sent.
     BeginFetch,
+    /// A fetch has overflowed the broker, or a resync has succeeded.
+    Overflowed(bool),
     /// The numbers of refused and of downgraded subscriptions.
     CountStatus(usize, usize),
     /// The broker has lost the session.
@@ -425,6 +429,11 @@ impl SubscriberMachine {
     /// Whether the broker may still have subscriptions that are no longer wanted.
     pub(super) const fn has_stale(&self) -> bool {
         self.has_stale
+    }
+
+    /// Whether the broker of this connection can tell a fetched message from a new one.
+    pub(super) const fn can_fetch(&self) -> bool {
+        self.connection.ledger.can_fetch()
     }
 
     /// Whether a SUBSCRIBE has no answer yet, or was refused.
@@ -684,6 +693,7 @@ impl SubscriberConnection {
             is_resuming: resumed,
             had_records: false,
             has_seen_identifier: false,
+            fetched_for_all: BTreeSet::new(),
             was_slow: false,
             must_load: false,
             logged_refusal: false,

@@ -10,7 +10,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bridge_core::{
-    Acknowledge, Backoff, BoxFuture, Receipt, RetainedError, RetainedRequest, SourceState,
+    Acknowledge, Backoff, BoxFuture, FetchPurpose, Receipt, RetainedError, RetainedRequest,
+    SourceState,
 };
 use futures_util::future::OptionFuture;
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
@@ -29,6 +30,7 @@ use crate::DesiredSubscriptions;
 use crate::connection::{DisconnectReason, SubscribeError, SubscribeResponse};
 use crate::link::Observable;
 use crate::publish::WriterShared;
+use crate::retained::one_way::OneWayTopics;
 
 /// How often a wait for a ping looks whether retained messages still arrive.
 const PING_CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -50,6 +52,7 @@ pub(super) struct SubscriberShell {
     inherits: AtomicBool,
     acks: Arc<AckSender>,
     writer: Arc<WriterShared>,
+    one_way: Mutex<OneWayTopics>,
 }
 
 /// The state machine, and those of its effects that wait for the task of the connection.
@@ -77,7 +80,9 @@ impl SubscriberShell {
         resubscribe: Backoff,
         acks: Arc<AckSender>,
         writer: Arc<WriterShared>,
+        mut one_way: OneWayTopics,
     ) -> Self {
+        one_way.set_wanted(&wanted);
         writer.two_way().set_wanted(&wanted);
         (writer.line).with_client(|client, _| client.treat_as_retained(&wanted.always_retained));
         let machine = Machine {
@@ -95,7 +100,13 @@ impl SubscriberShell {
             inherits: AtomicBool::new(false),
             acks,
             writer,
+            one_way: Mutex::new(one_way),
         }
+    }
+
+    /// Do not lock the client or the state machine while this is locked.
+    pub(super) fn one_way(&self) -> MutexGuard<'_, OneWayTopics> {
+        self.one_way.lock()
     }
 
     /// The state machine, for the calls that have no effects. Do not lock the client meanwhile.
@@ -114,6 +125,7 @@ impl SubscriberShell {
             let changed = **current != wanted;
             if changed {
                 self.writer.two_way().set_wanted(&wanted);
+                self.one_way().set_wanted(&wanted);
                 *current = Arc::new(wanted);
             }
             changed
@@ -169,6 +181,9 @@ impl SubscriberShell {
         if self.state.get() == SourceState::Down {
             return Err(RetainedError::Disconnected);
         }
+        if request.purpose == FetchPurpose::CatchUp && self.one_way().has_overflowed() {
+            return Ok(0);
+        }
         let (reply, result) = oneshot::channel();
         let id = self.subscriber().new_id();
         self.machine.lock().replies.insert(id, reply);
@@ -208,6 +223,7 @@ impl SubscriberShell {
                 }
                 Effect::EndReplays => self.writer.two_way().end_replays(),
                 Effect::BeginFetch => self.writer.two_way().begin_fetch(),
+                Effect::Overflowed(has_overflowed) => self.one_way().set_overflowed(has_overflowed),
                 Effect::CountStatus(refused, downgraded) => {
                     counters.refused_subscriptions.set(count(refused));
                     counters.downgraded_subscriptions.set(count(downgraded));

@@ -11,9 +11,9 @@ mod tests;
 use std::sync::Arc;
 
 use bridge_core::{
-    Acknowledge, BindingKey, Clock, FilterTrie, Message, OfferState, Receipt, RecordSequence,
-    RetainedDigest, RetainedKey, RetainedOrigin, RetainedRecords, RetainedReplay, Timestamp,
-    TopicFilter, TwoWayState, short_digest_of,
+    Acknowledge, BindingKey, Clock, FilterTrie, Message, OfferState, OneWayState, Receipt,
+    RecordSequence, RetainedDigest, RetainedKey, RetainedOrigin, RetainedRecords, RetainedReplay,
+    Timestamp, TopicFilter, TwoWayState, short_digest_of,
 };
 
 use super::marks::EchoMarks;
@@ -422,6 +422,14 @@ impl SessionRecords {
         change: impl FnOnce(&mut TwoWayState) -> T,
     ) -> T {
         self.all.update(key, self.clock.wall(), change)
+    }
+
+    pub(super) fn update_one_way<T>(
+        &self,
+        key: RetainedKey,
+        change: impl FnOnce(&mut OneWayState) -> T,
+    ) -> T {
+        self.all.update_one_way(key, self.clock.wall(), change)
     }
 
     fn state(&self, key: RetainedKey) -> TwoWayState {

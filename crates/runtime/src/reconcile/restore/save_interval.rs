@@ -13,7 +13,7 @@ use bridge_core::{
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
-use super::{GRANT_POLL_INTERVAL, Restorer, fetch, is_two_way};
+use super::{GRANT_POLL_INTERVAL, Restorer, fetch};
 
 /// In place of topics, two records say when the routes have started, and when they have stopped with
 /// nothing to send again.
@@ -137,7 +137,7 @@ impl SaveIntervalRepair {
         // On a two-way route, the message of the source could replace a newer one.
         let topology = restorer.topology.current();
         let leads_back = restorer.way_back(&topology).is_some();
-        let request = restorer.request(|route| is_needed && !(leads_back && is_two_way(route)));
+        let request = restorer.request(|route| is_needed && !(leads_back && route.is_two_way()));
         let Some((source, mut request, has_steps)) = request else {
             // Retired routes still need the repair when they are used again.
             let mut bindings = topology.in_order();

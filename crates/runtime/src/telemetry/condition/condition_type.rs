@@ -137,6 +137,9 @@ condition_types! {
     /// A route that skips replays gets them, because they look like new messages.
     ReplaysUnrecognised "replays_unrecognised", Warning, "BridgeSubscriptionRefused",
         "with MQTT 5, allow the filters that fetch retained messages; else add a session with its own login and without `bridge_bit`, let only this route read from it, and name the old session in `from.moved_from`";
+    /// A fetch of retained messages has overflowed a source, so the bridge does not repeat it after a gap.
+    RetainedIncomplete "retained_incomplete", Warning, "BridgeSubscriptionRefused",
+        "let the broker queue more messages than it retains for the route, and run `mqtt-bridge resync ROUTE`; or write `retained_replays: forward` in `from`, to do without these fetches";
     /// A broker does not use QoS 2, although a route asks for it (I39).
     QosLowered "qos_lowered", Warning, "BridgeSubscriptionRefused",
         "allow QoS 2 at the broker; if it has none, declare `limits.max_qos: 1` at the session, and let the receiver tolerate duplicates";

@@ -261,6 +261,7 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         | Type::QueueOrphaned
         | Type::MessagesUnrouted
         | Type::ReplaysUnrecognised
+        | Type::RetainedIncomplete
         | Type::QosLowered
         | Type::Retiring
         | Type::Removable

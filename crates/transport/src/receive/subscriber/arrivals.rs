@@ -59,7 +59,7 @@ impl SubscriberMachine {
         ReceivedMessage::Taken(arrival, None)
     }
 
-    /// The records have explained a replay on a two-way topic, so it has not gone to all bindings.
+    /// The records have explained a replay, so it has not gone to all bindings.
     pub(in crate::receive) fn known_replay(&mut self) {
         // A restore needs a fetch of its own.
         self.sent_to_all.clear();

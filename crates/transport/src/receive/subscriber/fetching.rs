@@ -25,6 +25,7 @@ use crate::connection::SubscribeError;
 use crate::receive::subscribe::ledger::ReplayPlan;
 use crate::receive::subscribe::planner::MAX_FILTERS_PER_REQUEST;
 use crate::receive::values::fetched::{Fetch, respelled};
+use crate::receive::values::replays::USUAL_QUEUE_LIMIT;
 use crate::retained::ReplayRule;
 
 /// How long a session waits for its retained messages before it counts as subscribed, and
@@ -142,6 +143,16 @@ impl FetchJob {
     pub(super) const fn is_unsubscribing(&self) -> bool {
         self.is_unsubscribing
     }
+
+    const fn is_catch_up(&self) -> bool {
+        matches!(
+            self.reason,
+            FetchReason::Requested {
+                purpose: FetchPurpose::CatchUp,
+                ..
+            }
+        )
+    }
 }
 
 impl SubscriberMachine {
@@ -200,6 +211,7 @@ impl SubscriberMachine {
         let known = due.iter().filter(|it| ledger.has_same_receivers(it));
         fetch.skips_forwarded = known.map(|filter| (filter, ())).collect();
         let id = round.first_fetch.unwrap_or_else(|| self.new_id());
+        self.connection.fetched_for_all.extend(due);
         self.connection.round.first_fetch = Some(id);
         (self.effects).push_back(Effect::Timer(SubscriberTimer::Announce, VALUES_FIRST));
         self.begin_job(id, FetchReason::First, fetch);
@@ -223,7 +235,14 @@ impl SubscriberMachine {
             Ok(asked) if !asked.is_empty() => {
                 self.backoff.allow_one_more();
                 let mut fetch = Fetch::new(asked, Some(request.bindings));
-                fetch.takes_own = request.purpose != FetchPurpose::AfterBacklog;
+                match request.purpose {
+                    FetchPurpose::Restore | FetchPurpose::Resync => fetch.takes_own = true,
+                    FetchPurpose::AfterBacklog => {}
+                    FetchPurpose::CatchUp => {
+                        let filters = fetch.subscriptions.iter().map(|it| (&it.filter, ()));
+                        fetch.skips_forwarded = filters.collect();
+                    }
+                }
                 fetch.written_since = request.written_since;
                 let reason = FetchReason::Requested {
                     purpose: request.purpose,
@@ -262,6 +281,10 @@ impl SubscriberMachine {
         }
         if let Some(since) = request.unless_sent_since {
             asked.retain(|it| self.sent_to_all.get(&it.filter) < Some(&since));
+        }
+        if request.purpose == FetchPurpose::CatchUp {
+            asked.retain(|it| wanted.catching_up.contains(&it.filter));
+            asked.retain(|it| !self.connection.fetched_for_all.contains(&it.filter));
         }
         Ok(asked)
     }
@@ -369,8 +392,13 @@ impl SubscriberMachine {
         if !codes.iter().any(|code| code.is_refusal()) {
             self.backoff.survived();
         }
+        let Some(job) = &mut self.connection.job else {
+            return;
+        };
         for (asked, code) in request.iter().zip(codes) {
-            if code.is_refusal() {
+            if !code.is_refusal() {
+                job.granted.insert(asked.filter.clone());
+            } else if !job.is_catch_up() {
                 info!(
                     event = "retained_fetch_refused",
                     session = %self.config.name,
@@ -379,8 +407,6 @@ impl SubscriberMachine {
                     "the broker refuses a filter that fetches retained messages; the bridge gets them \
                      with the filter of the route, where they look like new messages"
                 );
-            } else if let Some(job) = &mut self.connection.job {
-                job.granted.insert(asked.filter.clone());
             }
         }
     }
@@ -388,8 +414,18 @@ impl SubscriberMachine {
     fn fetch_received(&mut self) {
         self.backoff.survived();
         let took = self.line.now.saturating_sub(self.backoff.requested_at());
-        if took > SLOW_FETCH && self.fetches.values() > 0 {
+        let is_catch_up = self
+            .connection
+            .job
+            .as_ref()
+            .is_some_and(FetchJob::is_catch_up);
+        // The reconnect after a slow catch-up would cause the next one. So only a large one counts, and is the last.
+        let least = if is_catch_up { USUAL_QUEUE_LIMIT } else { 1 };
+        if took > SLOW_FETCH && self.fetches.values() >= least {
             self.connection.was_slow = true;
+            if is_catch_up {
+                self.effects.push_back(Effect::Overflowed(true));
+            }
             warn!(
                 event = "retained_fetch_slow",
                 session = %self.config.name,
@@ -412,7 +448,8 @@ impl SubscriberMachine {
         let fetch = self.fetches.latest();
         (fetch.ended, job.has_backlog) = (Some(self.line.now), fetch.passed_backlog);
         self.backoff.completed(fetch.values);
-        if !fetch.is_repetition() {
+        // A renewal would bring all retained messages as new ones, which is too much for each gap.
+        if !fetch.is_repetition() && !job.is_catch_up() {
             let denied = fetch
                 .subscriptions
                 .iter()
@@ -532,6 +569,15 @@ impl SubscriberMachine {
         let Some(job) = self.connection.job.take() else {
             return;
         };
+        if matches!(
+            job.reason,
+            FetchReason::Requested {
+                purpose: FetchPurpose::Resync,
+                ..
+            }
+        ) {
+            self.effects.push_back(Effect::Overflowed(false));
+        }
         let (purpose, dropped_before) = match job.reason {
             FetchReason::First => return,
             FetchReason::Check(identifier) => {
@@ -577,6 +623,9 @@ impl SubscriberMachine {
             self.then([AgendaItem::Save]);
         }
         let values = self.fetches.values();
+        if values >= USUAL_QUEUE_LIMIT {
+            self.effects.push_back(Effect::Overflowed(true));
+        }
         self.abort_job(RetainedError::Incomplete { values });
     }
 

@@ -29,6 +29,7 @@ pub(super) async fn all(views: &Views) {
         retired(views),
         unrouted(views),
         unrecognised_replays(views),
+        slow_catch_up(views),
         lowered_qos(views),
         too_many_retained_topics(views),
         steps(views),
@@ -133,6 +134,34 @@ async fn unrecognised_replays(views: &Views) {
     views
         .show(&env.bridge, Type::ReplaysUnrecognised, "cannot skip")
         .await;
+}
+
+/// The condition outlasts a restart, so that no start repeats the fetch.
+async fn slow_catch_up(views: &Views) {
+    let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+    let line = Proxy::start(source.port()).await;
+    let states = (0..1_000).map(|n| RawPublish::new(format!("v/{n}"), "1").retained());
+    publish(source.port(), states).await;
+    let config = with_admin(TestConfig::between(line.url(), cloud.url())).topics(&["v/#"]);
+    let mut bridge = BridgeBuilder::new(config).start().await;
+    bridge.drained(1_000).await;
+    bridge.stop().await;
+    line.bandwidth(Some(24_000));
+    bridge.start_again().await;
+    views
+        .show(&bridge, Type::RetainedIncomplete, "does not fetch")
+        .await;
+    bridge.stop().await;
+    line.bandwidth(None);
+    bridge.start_again().await;
+    views
+        .show(&bridge, Type::RetainedIncomplete, "does not fetch")
+        .await;
+    wait_for("the resync succeeds", TIMEOUT, async || {
+        (bridge.ask("resync all").await.code == 0).then_some(())
+    })
+    .await;
+    views.end(&bridge, Type::RetainedIncomplete).await;
 }
 
 async fn lowered_qos(views: &Views) {

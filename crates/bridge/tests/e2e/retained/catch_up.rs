@@ -1,0 +1,82 @@
+//! One-way routes catch up on the retained messages that have changed in a gap.
+
+use bridge_testkit::{CutMode, Mosquitto, Proxy, RawPublish};
+
+use super::{mqtt, retain, start_bridge, until_same_values};
+use crate::fixture::{Bridge, eventually, publish, take_down};
+
+const ALL: &str =
+    "all: { from: { session: plant, topics: ['v/#'] }, bindings: { out: { session: cloud } } }";
+
+async fn change_with_qos_0(source: &Mosquitto, count: usize, payload: &str) {
+    let state = |number| RawPublish::new(format!("v/{number}"), payload.to_owned());
+    let states = (0..count).map(|number| state(number).qos(0).retained());
+    publish(source.port(), states).await;
+}
+
+/// Waits until the source has seen the end of this many fetches.
+async fn until_fetched(source: &Mosquitto, fetches: usize) {
+    eventually("the fetch has ended", || {
+        source.log().matches(" plant v/+/#").count() >= fetches
+    })
+    .await;
+}
+
+/// Asserts that exactly `count` messages were delivered before a further one.
+async fn has_delivered(bridge: &Bridge, source: &Mosquitto, count: u64) {
+    publish(source.port(), [RawPublish::new("v/marker", "x")]).await;
+    let ledger = bridge.drained(count + 1).await;
+    assert_eq!(ledger.delivered, count + 1, "{ledger}");
+}
+
+#[tokio::test]
+async fn i44_only_the_states_that_have_changed_in_a_gap_are_forwarded_after_it() {
+    let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+    let mut line = Proxy::start(source.port()).await;
+    retain(source.port(), "v", 30, "first").await;
+    let sessions = [
+        mqtt("plant", &line.url(), ""),
+        mqtt("cloud", &cloud.url(), ""),
+    ];
+    let mut bridge = start_bridge(&sessions, &[ALL]).await;
+    until_same_values(cloud.port(), source.port()).await;
+
+    bridge.stop().await;
+    change_with_qos_0(&source, 20, "after a stop").await;
+    bridge.start_with_empty_log().await;
+    until_same_values(cloud.port(), source.port()).await;
+    has_delivered(&bridge, &source, 20).await;
+
+    take_down(&mut line).await;
+    bridge.until_logged("session_connect_failed", 1).await;
+    change_with_qos_0(&source, 5, "after an outage").await;
+    line.accept().await;
+    until_same_values(cloud.port(), source.port()).await;
+    let before = bridge.drained(26).await.delivered;
+
+    line.cut(CutMode::Reset);
+    until_fetched(&source, 4).await;
+    has_delivered(&bridge, &source, before).await;
+
+    bridge.kill().await;
+    change_with_qos_0(&source, 30, "first").await;
+    bridge.relaunch();
+    until_same_values(cloud.port(), source.port()).await;
+}
+
+#[tokio::test]
+async fn i44_an_ephemeral_source_forwards_no_unchanged_state_after_a_reconnect() {
+    let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+    let line = Proxy::start(source.port()).await;
+    retain(source.port(), "v", 30, "1").await;
+    let sessions = [
+        mqtt("plant", &line.url(), "session_mode: ephemeral"),
+        mqtt("cloud", &cloud.url(), ""),
+    ];
+    let bridge = start_bridge(&sessions, &[ALL]).await;
+    until_fetched(&source, 1).await;
+    bridge.drained(30).await;
+    line.cut(CutMode::Reset);
+    until_fetched(&source, 2).await;
+    has_delivered(&bridge, &source, 30).await;
+}
