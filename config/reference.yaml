@@ -350,8 +350,8 @@ sessions:
     restore_retained: true
 
     # How often this destination saves its retained messages, for Mosquitto its autosave_interval. After a crash, such a
-    # broker returns with older ones. So after each lost connection, one-way routes send the topics again that they wrote
-    # within this time, at most once in an interval. 1s to 24h. Default: the broker saves each message at once.
+    # broker returns with older ones. If the bridge cannot read them back after a lost connection, one-way routes send the
+    # topics again that they wrote within this time, at most once in an interval. 1s to 24h. Default: 60s; none with a preset.
     save_interval: 60s
 
     # Publishes whether the session is connected: a retained message at each connect, and a last will for a lost

@@ -86,7 +86,7 @@ pub use seq_map::SeqMap;
 pub use sink::answers::{Answers, Confirmation, Reply, SendResult};
 pub use sink::{
     AdmissionError, Answer, AnswerFuture, BatchLimits, ConnectionLimits, Dispatch, Envelope,
-    LinkState, LocalRefusal, OrderBy, Outgoing, Publication, Sink, Unanswered,
+    LinkState, LocalRefusal, OrderBy, Outgoing, Publication, SaveInterval, Sink, Unanswered,
 };
 pub use source::{
     Delivery, DiscardReason, DiscardedMessage, FlowControl, MarkOwnedError, RetainedSource, Source,

@@ -61,6 +61,16 @@ pub enum FetchPurpose {
     /// The source was not connected for a while. It sends only the messages of one-way topics that differ from those
     /// that the bindings have got, and only if it can tell them from new messages.
     CatchUp,
+    /// A destination may have lost the latest ones, although nothing shows that. Like [`Self::Restore`], but the source
+    /// sends them only if it can tell them from new messages.
+    Precaution,
+}
+
+impl FetchPurpose {
+    /// Whether each lost connection can cause such a fetch, so that it has to be harmless.
+    pub const fn is_routine(self) -> bool {
+        matches!(self, Self::CatchUp | Self::Precaution)
+    }
 }
 
 /// Why a source has not sent all its retained messages.

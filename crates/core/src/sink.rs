@@ -141,12 +141,12 @@ pub trait Sink: Send + Sync + fmt::Debug {
     }
 
     /// How often the destination saves its retained messages, if it does not save each one at once.
-    fn save_interval(&self) -> Option<Duration> {
+    fn save_interval(&self) -> Option<SaveInterval> {
         None
     }
 
     /// The monotonic time of the last data on the latest lost connection. The destination may have crashed
-    /// then. The value changes before the link is up again.
+    /// then. If it shows what it has kept, the earlier value returns before the link is up again.
     fn cut_off_at(&self) -> Option<Duration> {
         None
     }
@@ -156,6 +156,25 @@ pub trait Sink: Send + Sync + fmt::Debug {
 
     /// Waits a moment for the answers to admitted messages, disconnects from the broker, and stops.
     fn close(&self) -> BoxFuture<'_, ()>;
+}
+
+/// How often a destination saves its retained messages.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SaveInterval {
+    /// The file says so.
+    Declared(Duration),
+    /// The bridge assumes a minute.
+    Assumed,
+}
+
+impl SaveInterval {
+    /// The time between two saves.
+    pub const fn length(self) -> Duration {
+        match self {
+            Self::Declared(length) => length,
+            Self::Assumed => Duration::from_secs(60),
+        }
+    }
 }
 
 /// A message, and where its answer goes.

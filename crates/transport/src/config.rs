@@ -92,6 +92,8 @@ pub struct SessionConfig {
     pub retain_unavailable: RetainUnavailable,
     /// Whether all retained messages are sent again when the broker seems to have lost them.
     pub restore_retained: bool,
+    /// Whether the session checks after a lost connection that the broker has kept its retained messages.
+    pub repairs_retained: bool,
     /// How often the broker saves its retained messages, if it does not save each one at once.
     pub save_interval: Option<Duration>,
     /// Where the store keeps the QoS 2 exchanges of this session; `None` if they end with the process.
@@ -153,6 +155,7 @@ impl SessionConfig {
             qos_unavailable: QosUnavailable::default(),
             retain_unavailable: RetainUnavailable::default(),
             restore_retained: true,
+            repairs_retained: false,
             save_interval: None,
             exchanges: None,
             sends_qos_2: false,

@@ -53,7 +53,7 @@ use crate::{Oversized, SessionConfig};
 
 pub(crate) use disconnect_reason::DisconnectReason;
 pub(crate) use shared_client::{
-    ResponseSlot, SharedClient, SubscribeError, SubscribeResponse, answer_of,
+    RecordedOffer, ResponseSlot, SharedClient, SubscribeError, SubscribeResponse, answer_of,
 };
 
 /// How many topic aliases a broker may use.

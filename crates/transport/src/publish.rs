@@ -12,9 +12,11 @@ mod dependent;
 mod packet;
 pub(crate) mod pool;
 mod publish_handle;
+mod read_back;
 mod state_loss;
 mod turns;
 
+use std::future::pending;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -22,7 +24,7 @@ use std::time::Duration;
 
 use bridge_core::{
     BindingKey, BoxFuture, Clock, LinkState, MemoryState, Outage, Permit, Publication, QoS,
-    Quantity, ReconnectOutcome, Sink, StateStore,
+    Quantity, ReconnectOutcome, SaveInterval, Sink, StateStore,
 };
 use bridge_mqtt::{AckTicket, ConnectionParams, Publish};
 use parking_lot::{Mutex, MutexGuard};
@@ -37,13 +39,14 @@ use crate::retained::echoes::{SessionRecords, TwoWayTopics};
 use crate::role::{ConnectionRole, WriterGuard};
 use crate::session::lifecycle::{SessionLifecycle, log_protocol};
 use crate::session::task::SessionTask;
-use crate::session::{CloseReason, ConnectedBroker, MqttSession, SessionRole};
+use crate::session::{CloseReason, ConnectedBroker, MqttSession, SessionRole, only_when_woken};
 use crate::stats::Counters;
 use crate::{Protocol, SessionConfig, SessionKind, SessionStats};
 
 use dependent::DependentRole;
 use publish_handle::{PublishHandle, reply_unavailable};
-use state_loss::StateLossDetector;
+use read_back::ReadBack;
+use state_loss::{ReadBackResult, StateLossDetector};
 
 /// How many seconds a broker keeps an ephemeral session that publishes, so that QoS 2 exchanges can be
 /// finished.
@@ -83,6 +86,8 @@ pub(crate) struct WriterShared {
     pub(crate) drops: DropCounter,
     link: LinkWatch,
     state_loss: Mutex<StateLossDetector>,
+    /// `None` if the session does not read its retained messages back.
+    read_back: Option<ReadBack>,
     /// The resumed session has subscriptions of an earlier use, so the next one has to be new.
     has_subscriptions: AtomicBool,
     found_subscriptions: Notify,
@@ -251,8 +256,12 @@ impl Sink for MqttWriter {
         self.shared.config.restore_retained
     }
 
-    fn save_interval(&self) -> Option<Duration> {
-        self.shared.config.save_interval
+    fn save_interval(&self) -> Option<SaveInterval> {
+        let config = &self.shared.config;
+        match config.save_interval {
+            Some(interval) => Some(SaveInterval::Declared(interval)),
+            None => config.repairs_retained.then_some(SaveInterval::Assumed),
+        }
     }
 
     fn cut_off_at(&self) -> Option<Duration> {
@@ -287,7 +296,11 @@ impl WriterShared {
     ) -> Arc<Self> {
         let is_persistent = config.kind != SessionKind::Ephemeral;
         let brokers = config.brokers.iter().count();
+        // A reader could not tell these messages from those of its routes, and each of several connections knows
+        // only its own topics.
+        let reads_back = config.repairs_retained && !role.subscribes() && config.connections == 1;
         Arc::new(Self {
+            read_back: reads_back.then(ReadBack::default),
             state_loss: Mutex::new(StateLossDetector::new(is_persistent, brokers, line.now())),
             has_subscriptions: AtomicBool::new(false),
             found_subscriptions: Notify::new(),
@@ -325,6 +338,18 @@ impl WriterShared {
             window
         };
         timeout(PAUSE_TIMEOUT, paused).await.ok().flatten()
+    }
+
+    /// Ends the subscriptions of a read-back, and tries once whether the broker allows one. Never returns.
+    async fn prepare_read_backs(&self) -> ! {
+        let Some(read_back) = &self.read_back else {
+            pending().await
+        };
+        loop {
+            read_back.unsubscribe(&self.line).await;
+            read_back.trial_due(&self.line).await;
+            self.while_paused(read_back.try_access(&self.line)).await;
+        }
     }
 
     /// Tells the drop counter if the next message would have to wait.
@@ -402,21 +427,31 @@ impl SessionRole for WriterRole {
                 shared.line.round_trip().await;
             }
         }
+        let read_back = match &shared.read_back {
+            Some(read_back) => read_back.check(&shared.line, broker.endpoint).await,
+            None => ReadBackResult::Unknown,
+        };
         let publish_handle = PublishHandle::new(broker.limits, Arc::clone(broker.window_permits));
         shared.set(Some(Arc::new(publish_handle)));
         shared
             .state_loss()
-            .publishing(broker.endpoint, broker.last_close.is_refusal());
+            .publishing(broker.endpoint, broker.last_close.is_refusal(), read_back);
         shared.link.set(LinkState::Up {
             epoch: broker.epoch,
             after_refusal: broker.last_close.is_refusal(),
             idle_for: broker.idle_test,
             limits: broker.limits,
         });
-        while !shared.has_subscriptions.load(Ordering::Relaxed) {
-            shared.found_subscriptions.notified().await;
+        let found_subscriptions = async {
+            while !shared.has_subscriptions.load(Ordering::Relaxed) {
+                shared.found_subscriptions.notified().await;
+            }
+        };
+        tokio::select! {
+            biased;
+            () = found_subscriptions => CloseReason::Reconnect,
+            never = only_when_woken(shared.prepare_read_backs()) => never,
         }
-        CloseReason::Reconnect
     }
 
     fn retire(&self) {
@@ -466,11 +501,11 @@ impl MessageHandler for WriterHandler {
     /// Counts an unexpected message: the session has no subscriptions here.
     fn message(&mut self, publish: Publish, _: Option<AckTicket>) {
         let shared = &self.shared;
-        if publish
-            .content
-            .is_ok_and(|it| shared.drops.take(&it, Vec::new))
-        {
-            return;
+        if let Ok(message) = &publish.content {
+            let is_read_back = shared.read_back.as_ref().is_some_and(|it| it.take(message));
+            if is_read_back || shared.drops.take(message, Vec::new) {
+                return;
+            }
         }
         shared.counters.odd_packets.add(1);
         if self.resumed && shared.config.kind != SessionKind::Ephemeral {

@@ -4,6 +4,7 @@
 pub(crate) mod echoes;
 mod marks;
 pub(crate) mod one_way;
+pub(crate) mod recent_writes;
 mod rules;
 pub(crate) mod values_file;
 mod window;

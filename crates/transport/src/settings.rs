@@ -122,7 +122,8 @@ struct MqttSessionSection {
     #[schemars(extend("default" = true))]
     restore_retained: bool,
     /// How often this destination saves its retained messages, for Mosquitto its `autosave_interval`;
-    /// after a lost connection, one-way routes send the topics again that they wrote within this time.
+    /// if the bridge cannot read them back after a lost connection, one-way routes send the topics again that they
+    /// wrote within this time. Without a `preset`, the default is `60s`.
     #[schemars(transform = duration("1s", "24h"))]
     save_interval: Option<Duration>,
     /// Publishes whether the session is connected: a retained message at each connect, and a last
@@ -335,6 +336,8 @@ fn read_session(
         qos_unavailable: fields.on_qos_unavailable,
         retain_unavailable: fields.on_retain_unavailable,
         restore_retained: fields.restore_retained,
+        // A cloud service keeps its data, and may punish a subscription that it does not know.
+        repairs_retained: fields.restore_retained && fields.preset.is_none(),
         save_interval: fields.save_interval,
         exchanges: None,
         sends_qos_2: false,

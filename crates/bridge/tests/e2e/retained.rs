@@ -3,6 +3,7 @@
 mod catch_up;
 mod fetch;
 mod other_brokers;
+mod read_back;
 mod redrive;
 pub(crate) mod repeats;
 mod replays;

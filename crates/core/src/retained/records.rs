@@ -164,6 +164,13 @@ impl RetainedRecords {
         (table.sessions.get(&session)).is_some_and(|topics| topics.values().any(condition))
     }
 
+    /// The latest change of a record of a session before `end`.
+    pub fn latest_before(&self, session: u32, end: RecordSequence) -> Option<RecordSequence> {
+        let table = self.0.lock();
+        let changes = table.sessions.get(&session)?.values().map(|it| it.sequence);
+        changes.filter(|it| *it < end).max()
+    }
+
     /// Whether records were forgotten, also by an earlier process.
     pub fn has_forgotten(&self) -> bool {
         self.usage().forgotten > RecordSequence::default()

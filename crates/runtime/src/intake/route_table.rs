@@ -399,8 +399,8 @@ impl RouteTable {
         });
     }
 
-    /// Removes the bindings that have not written the topic of `stored` since `since`. Steps may change
-    /// the topic, so a binding with steps stays.
+    /// Removes the bindings that have not written the topic of `stored` since `since`. A binding stays if
+    /// its steps may change that topic.
     pub(super) fn keep_writers(
         &self,
         since: Timestamp,
@@ -414,7 +414,8 @@ impl RouteTable {
             let key = topic.map(|topic| RetainedKey::of_queue(&binding.queue_key, &topic));
             let record = key.and_then(|key| records.get(key));
             let changed = record.map_or_else(|| records.usage().forgotten, |it| it.sequence);
-            changed >= RecordSequence::at(since) || self.steps_of(binding).is_some()
+            let is_unknown = self.steps_of(binding).is_some() && config.spec.topic.reads_message();
+            changed >= RecordSequence::at(since) || is_unknown
         });
     }
 

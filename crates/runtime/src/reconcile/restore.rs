@@ -215,9 +215,9 @@ impl Restorer {
                         source = %self.source,
                         destination = %self.destination,
                         values,
-                        "the destination has no session for the bridge or is another broker, so it \
-                         may lack retained messages; the bridge sends them again; if this broker keeps its \
-                         values, set `restore_retained: false`"
+                        "the destination lacks a recent retained message or the session of the bridge, or is \
+                         another broker; the bridge sends all retained messages again; if this broker keeps \
+                         them, set `restore_retained: false`"
                     );
                     return done;
                 }

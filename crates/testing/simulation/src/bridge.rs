@@ -195,6 +195,7 @@ fn session(host: &str, client_id: &str, speaks: ProtocolLevel) -> SessionConfig 
     config.protocol = protocol(speaks);
     config.max_in_flight = config.protocol.default_window();
     config.drop_counter = bridge_transport::DropCounterTopic::usual();
+    config.repairs_retained = true;
     config
 }
 

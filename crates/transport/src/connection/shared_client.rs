@@ -20,6 +20,7 @@ use tokio::time::timeout;
 use super::rate_limiter::RateLimiter;
 use crate::SessionConfig;
 use crate::retained::echoes::{RetainedOffer, TwoWayTopics};
+use crate::retained::recent_writes::{RecentWrites, RetainedWrite};
 use crate::stats::Counters;
 
 /// One client of a broker, over all of its connections.
@@ -50,21 +51,24 @@ pub(crate) struct SharedClient {
 /// The receiver of an answer from the broker.
 #[derive(Debug)]
 pub(crate) enum ResponseSlot {
-    /// For a message that the session forwards, with its place in the window. The record of a
-    /// two-way topic learns the answer to a retained message.
-    Message(Reply, OwnedSemaphorePermit, Option<RecordedOffer>),
+    /// For a message that the session forwards, with its place in the window.
+    Message(Reply, OwnedSemaphorePermit, Option<Box<RecordedOffer>>),
     /// For a status message, with its place in the window.
     Own(oneshot::Sender<Answer>, OwnedSemaphorePermit),
     /// For a SUBSCRIBE or UNSUBSCRIBE.
     Request(oneshot::Sender<SubscribeResponse>),
 }
 
-/// A retained message of a two-way topic, and the topics that wait for its answer.
-type RecordedOffer = (Arc<Mutex<TwoWayTopics>>, Box<RetainedOffer>);
+/// A retained message, and the record that waits for its answer.
+#[derive(Debug)]
+pub(crate) enum RecordedOffer {
+    TwoWay(Arc<Mutex<TwoWayTopics>>, RetainedOffer),
+    Recent(Arc<Mutex<RecentWrites>>, RetainedWrite),
+}
 
 /// A message of QoS 0 that was written, and that the broker may not have read yet.
 #[derive(Debug)]
-pub(super) struct UnconfirmedMessage(Confirmation, Option<RecordedOffer>);
+pub(super) struct UnconfirmedMessage(Confirmation, Option<Box<RecordedOffer>>);
 
 /// The answer to a SUBSCRIBE or UNSUBSCRIBE.
 #[derive(Debug)]
@@ -362,8 +366,8 @@ impl ResponseSlot {
     /// Passes the answer on, and frees the place in the window.
     pub(crate) fn complete(self, answer: Answer, counters: &Counters) {
         if let Some((reply, offer)) = self.release(&answer, counters) {
-            if let (Some((topics, offer)), Answer::Answered { code, .. }) = (offer, &answer) {
-                topics.lock().answered(*offer, !code.is_refusal());
+            if let (Some(offer), Answer::Answered { code, .. }) = (offer, &answer) {
+                offer.answered(!code.is_refusal());
             }
             reply.send(Ok(answer));
         }
@@ -375,7 +379,7 @@ impl ResponseSlot {
         self,
         answer: &Answer,
         counters: &Counters,
-    ) -> Option<(Reply, Option<RecordedOffer>)> {
+    ) -> Option<(Reply, Option<Box<RecordedOffer>>)> {
         match self {
             Self::Message(reply, place, offer) => {
                 counters.told(answer);
@@ -393,11 +397,21 @@ impl ResponseSlot {
     }
 }
 
+impl RecordedOffer {
+    fn answered(self, is_accepted: bool) {
+        match self {
+            Self::TwoWay(topics, offer) => topics.lock().answered(offer, is_accepted),
+            Self::Recent(writes, write) if is_accepted => writes.lock().accepted(write),
+            Self::Recent(..) => {}
+        }
+    }
+}
+
 impl UnconfirmedMessage {
     /// The broker has read the message. Without this call, its offer stays open, because it may never arrive.
     pub(super) fn confirm(self) {
-        if let Some((topics, offer)) = self.1 {
-            topics.lock().answered(*offer, true);
+        if let Some(offer) = self.1 {
+            offer.answered(true);
         }
         self.0.confirm();
     }

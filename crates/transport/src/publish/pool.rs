@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use bridge_core::{
     BindingKey, BoxFuture, Clock, ConnectionLimits, LinkState, Outage, Permit, Publication,
-    ReconnectOutcome, Sink, StateStore, Topic, process_task,
+    ReconnectOutcome, SaveInterval, Sink, StateStore, Topic, process_task,
 };
 use bridge_transport_kit::{SessionStats, SessionWriter};
 use futures_util::future::{join_all, select_all};
@@ -233,7 +233,7 @@ impl Sink for WriterPool {
         self.writers().next()?.state_lost()
     }
 
-    fn save_interval(&self) -> Option<Duration> {
+    fn save_interval(&self) -> Option<SaveInterval> {
         self.writers().next()?.save_interval()
     }
 

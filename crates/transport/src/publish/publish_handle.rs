@@ -22,7 +22,7 @@ use super::WriterShared;
 use super::packet::{self, DowngradePolicies, Downgrades};
 use super::turns::TurnQueue;
 use crate::Protocol;
-use crate::connection::{ResponseSlot, SharedClient, answer_of};
+use crate::connection::{RecordedOffer, ResponseSlot, SharedClient, answer_of};
 use crate::retained::echoes::{RetainedOffer, SessionRecords};
 
 /// The lane counts ages in whole milliseconds. It has to agree that a message has expired, or it would
@@ -79,6 +79,20 @@ fn unsaved_records(
 }
 
 impl AdaptedMessage {
+    /// Records that the message is being sent. Returns who has to learn of its answer.
+    fn record_sending(&self, shared: &WriterShared, now: Duration) -> Option<RecordedOffer> {
+        if let Some(offer) = self.offer {
+            shared.two_way().sending(offer);
+            return Some(RecordedOffer::TwoWay(Arc::clone(&shared.two_way), offer));
+        }
+        if !self.message.retain {
+            return None;
+        }
+        let read_back = shared.read_back.as_ref()?;
+        let write = read_back.sending(&self.message, now)?;
+        Some(RecordedOffer::Recent(Arc::clone(&read_back.writes), write))
+    }
+
     /// Counts the expiry down (I08). An expired message goes back to the lane, which applies `on_expired`.
     fn after_wait(mut self, waited: Duration) -> Option<Self> {
         if self
@@ -331,8 +345,7 @@ impl PublishHandle {
                     continue;
                 };
                 let message = &next.message;
-                let offer = next.offer.inspect(|it| shared.two_way().sending(*it));
-                let retained = offer.map(|it| (Arc::clone(&shared.two_way), Box::new(it)));
+                let retained = next.record_sending(shared, now).map(Box::new);
                 if self.limits.maximum_qos == QoS::ExactlyOnce {
                     client.prepare(message, shared.config.sends_qos_2, now);
                 }

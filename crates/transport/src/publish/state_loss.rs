@@ -1,10 +1,19 @@
 //! Decides whether a broker may lack the retained messages that the session has published.
 //!
 //! A broker that restarts without persistence loses its sessions together with its retained
-//! messages. So a session that it does not resume is the sign. For the design see
+//! messages. So a session that it does not resume is the sign, unless a read-back shows the truth. For the design see
 //! `docs/dev/design-mqtt.md#retained-messages`.
 
 use std::time::Duration;
+
+/// What the retained messages at a broker have shown, at the beginning of a connection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum ReadBackResult {
+    Kept,
+    Lost,
+    /// The session could not read them.
+    Unknown,
+}
 
 /// What is known about the brokers of a session. All instants are times of the same monotonic clock.
 #[derive(Debug)]
@@ -27,6 +36,8 @@ pub(super) struct StateLossDetector {
     /// The bridge itself is closing the connection.
     is_closing: bool,
     cut_off_at: Option<Duration>,
+    /// The value of `cut_off_at` when the latest connection began to publish.
+    cut_off_before: Option<Duration>,
 }
 
 impl StateLossDetector {
@@ -43,6 +54,7 @@ impl StateLossDetector {
             lost: None,
             is_closing: false,
             cut_off_at: None,
+            cut_off_before: None,
         }
     }
 
@@ -68,7 +80,12 @@ impl StateLossDetector {
     /// The connection to `broker` begins to publish. `after_refusal` says that the broker has closed
     /// the last one with a message open. That explains a missing session only at a broker that keeps
     /// no sessions: a broker that dies looks the same.
-    pub(super) fn publishing(&mut self, broker: &str, after_refusal: bool) {
+    pub(super) fn publishing(
+        &mut self,
+        broker: &str,
+        after_refusal: bool,
+        read_back: ReadBackResult,
+    ) {
         let had_no_session = std::mem::take(&mut self.had_no_session);
         let was_away = std::mem::take(&mut self.was_away);
         let is_same = self.broker.as_deref() == Some(broker);
@@ -78,7 +95,7 @@ impl StateLossDetector {
             (true, true) => self.keeps_sessions.or(after_refusal.then_some(false)),
             (true, false) => None,
         };
-        let is_lost = match self.broker.replace(broker.to_owned()) {
+        let seems_lost = match self.broker.replace(broker.to_owned()) {
             // An earlier process may have used another broker.
             None => had_no_session || self.has_several_brokers,
             Some(_) if !is_same => true,
@@ -86,6 +103,15 @@ impl StateLossDetector {
             Some(_) => had_no_session && !is_refusal && (self.is_persistent || was_away),
         };
         self.is_publishing = true;
+        let is_lost = match read_back {
+            ReadBackResult::Kept => false,
+            ReadBackResult::Lost => true,
+            ReadBackResult::Unknown => seems_lost,
+        };
+        if read_back != ReadBackResult::Unknown {
+            self.cut_off_at = self.cut_off_before;
+        }
+        self.cut_off_before = self.cut_off_at;
         if is_lost {
             self.lost = Some(self.ended);
         }
@@ -121,6 +147,7 @@ mod tests {
                 state.publishing(
                     connection.trim_end_matches(['+', '!']),
                     connection.ends_with('!'),
+                    ReadBackResult::Unknown,
                 );
                 losses.push(state.lost() != before);
             }
@@ -134,6 +161,25 @@ mod tests {
         assert_eq!(losses(true, 1, "a+ a+ - a+ a"), [false, false, false, true]);
         assert_eq!(losses(true, 2, "a+ a+ b+ a+"), [true, false, true, true]);
         assert_eq!(losses(false, 1, "a a - a"), [true, false, true]);
+    }
+
+    #[test]
+    fn i44_a_read_back_counts_more_than_the_session_and_leaves_no_doubt_about_a_cut() {
+        use ReadBackResult::{Kept, Lost, Unknown};
+        for (has_session, read_back, is_lost, is_in_doubt) in [
+            (false, Kept, false, false),
+            (true, Lost, true, false),
+            (true, Unknown, false, true),
+        ] {
+            let mut state = StateLossDetector::new(true, 1, Duration::ZERO);
+            state.connected(true);
+            state.publishing("a", false, Unknown);
+            state.ended(Duration::ZERO, Duration::ZERO);
+            state.connected(has_session);
+            state.publishing("a", false, read_back);
+            let found = (state.lost().is_some(), state.cut_off_at().is_some());
+            assert_eq!(found, (is_lost, is_in_doubt), "{read_back:?}");
+        }
     }
 
     #[test]

@@ -10,8 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bridge_core::{
-    Acknowledge, Backoff, BoxFuture, FetchPurpose, Receipt, RetainedError, RetainedRequest,
-    SourceState,
+    Acknowledge, Backoff, BoxFuture, Receipt, RetainedError, RetainedRequest, SourceState,
 };
 use futures_util::future::OptionFuture;
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
@@ -181,7 +180,7 @@ impl SubscriberShell {
         if self.state.get() == SourceState::Down {
             return Err(RetainedError::Disconnected);
         }
-        if request.purpose == FetchPurpose::CatchUp && self.one_way().has_overflowed() {
+        if request.purpose.is_routine() && self.one_way().has_overflowed() {
             return Ok(0);
         }
         let (reply, result) = oneshot::channel();

@@ -1,19 +1,21 @@
 //! Sends the retained messages again that a destination may have lost in a crash, because it saves
 //! them only at intervals. For the design see `docs/dev/design-mqtt.md#retained-messages`.
 //!
-//! Such a broker returns with its sessions, so nothing shows the loss. After each connection that was cut
-//! off, the bridge therefore fetches the present messages of the topics that it wrote in the last interval.
+//! Such a broker returns with its sessions. If the bridge cannot read its messages back, nothing shows the loss. After
+//! a connection that was cut off, it then fetches the present messages of the topics that it wrote in the last interval.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Clock, Name, RecordSequence, RetainedError, RetainedKey, RetainedRecords, Timestamp,
+    Clock, FetchPurpose, LinkState, Name, RecordSequence, RetainedError, RetainedKey,
+    RetainedRecords, SaveInterval, Timestamp,
 };
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
 use super::{GRANT_POLL_INTERVAL, Restorer, fetch};
+use crate::RouteSpec;
 
 /// In place of topics, two records say when the routes have started, and when they have stopped with
 /// nothing to send again.
@@ -68,7 +70,7 @@ impl SaveIntervalRepair {
             return;
         };
         let schedule = RepairSchedule {
-            interval,
+            interval: interval.length(),
             cut_off_at: sink.cut_off_at(),
             ..RepairSchedule::default()
         };
@@ -81,17 +83,21 @@ impl SaveIntervalRepair {
         };
         loop {
             let (link, now, schedule) = (sink.link(), clock.monotonic(), &mut run.schedule);
+            if !matches!(link, LinkState::Up { limits, .. } if limits.retain_available) {
+                sink.changed(link).await;
+                continue;
+            }
             // In a pair, another replica may have been active since this one was.
-            if link.is_up() && (run.started.is_none() || run.started != self.sequence(STARTED)) {
+            if run.started.is_none() || run.started != self.sequence(STARTED) {
                 if self.start(clock) {
-                    // A crash may have lost the latest records too, so all topics are sent.
-                    schedule.since = Some(Timestamp::default());
+                    schedule.since = Some(self.last_interval(interval.length(), clock.wall()));
                 }
                 run.started = self.sequence(STARTED);
             }
             schedule.observe(sink.cut_off_at(), now, clock.wall());
-            match schedule.due(now).filter(|_| link.is_up()) {
-                Some((since, Duration::ZERO)) => match self.repair(restorer, since).await {
+            match schedule.due(now) {
+                Some((since, Duration::ZERO)) => match self.repair(restorer, since, interval).await
+                {
                     Some(has_fetched) => schedule.done(has_fetched, clock.monotonic()),
                     None => sleep(GRANT_POLL_INTERVAL).await,
                 },
@@ -111,6 +117,16 @@ impl SaveIntervalRepair {
         has_crashed
     }
 
+    /// When the last interval of a process began that has crashed. The writes of the last second may be those of
+    /// this process, so they do not count.
+    fn last_interval(&self, interval: Duration, now: Timestamp) -> Timestamp {
+        let end = before(now, Duration::from_secs(1));
+        let latest = self
+            .records
+            .latest_before(self.destination, RecordSequence::at(end));
+        before(latest.map_or(end, RecordSequence::time), interval)
+    }
+
     fn sequence(&self, event: u64) -> Option<RecordSequence> {
         self.records.get(self.key(event)).map(|it| it.sequence)
     }
@@ -128,7 +144,12 @@ impl SaveIntervalRepair {
 
     /// Sends the topics again that were written since `since`. Returns whether that needed a fetch; `None`
     /// if it has to be tried again.
-    async fn repair(&self, restorer: &Restorer, since: Timestamp) -> Option<bool> {
+    async fn repair(
+        &self,
+        restorer: &Restorer,
+        since: Timestamp,
+        interval: SaveInterval,
+    ) -> Option<bool> {
         let first = RecordSequence::at(since);
         let is_written = self
             .records
@@ -137,7 +158,14 @@ impl SaveIntervalRepair {
         // On a two-way route, the message of the source could replace a newer one.
         let topology = restorer.topology.current();
         let leads_back = restorer.way_back(&topology).is_some();
-        let request = restorer.request(|route| is_needed && !(leads_back && route.is_two_way()));
+        let is_repaired = |route: &RouteSpec| match interval {
+            SaveInterval::Declared(_) => !(leads_back && route.is_two_way()),
+            // The broker does not retain the messages in a bundle.
+            SaveInterval::Assumed => {
+                route.catches_up() && route.bindings.iter().all(|it| it.bundling().is_none())
+            }
+        };
+        let request = restorer.request(|route| is_needed && is_repaired(route));
         let Some((source, mut request, has_steps)) = request else {
             // Retired routes still need the repair when they are used again.
             let mut bindings = topology.in_order();
@@ -147,6 +175,9 @@ impl SaveIntervalRepair {
             return (!(is_needed && is_retired)).then_some(false);
         };
         request.written_since = Some(since);
+        if interval == SaveInterval::Assumed {
+            request.purpose = FetchPurpose::Precaution;
+        }
         let (from, to) = (&restorer.source, &restorer.destination);
         match fetch(&*source, request, has_steps).await {
             Ok(0) | Err(RetainedError::Unsupported | RetainedError::Shared) => {}
@@ -181,9 +212,7 @@ impl RepairSchedule {
     fn observe(&mut self, cut_off_at: Option<Duration>, now: Duration, wall: Timestamp) {
         let is_new = std::mem::replace(&mut self.cut_off_at, cut_off_at) != cut_off_at;
         if let Some(at) = cut_off_at.filter(|_| is_new) {
-            let ago = now.saturating_sub(at) + self.interval;
-            let ago = u64::try_from(ago.as_millis()).unwrap_or(u64::MAX);
-            let since = Timestamp::from_millis(wall.as_millis().saturating_sub(ago));
+            let since = before(wall, now.saturating_sub(at) + self.interval);
             self.since = Some(self.since.map_or(since, |earlier| earlier.min(since)));
         }
     }
@@ -199,6 +228,11 @@ impl RepairSchedule {
             self.not_before = now + self.interval;
         }
     }
+}
+
+fn before(time: Timestamp, by: Duration) -> Timestamp {
+    let millis = u64::try_from(by.as_millis()).unwrap_or(u64::MAX);
+    Timestamp::from_millis(time.as_millis().saturating_sub(millis))
 }
 
 impl Drop for StopRecorder<'_> {

@@ -144,14 +144,8 @@ impl FetchJob {
         self.is_unsubscribing
     }
 
-    const fn is_catch_up(&self) -> bool {
-        matches!(
-            self.reason,
-            FetchReason::Requested {
-                purpose: FetchPurpose::CatchUp,
-                ..
-            }
-        )
+    const fn is_routine(&self) -> bool {
+        matches!(self.reason, FetchReason::Requested { purpose, .. } if purpose.is_routine())
     }
 }
 
@@ -236,7 +230,9 @@ impl SubscriberMachine {
                 self.backoff.allow_one_more();
                 let mut fetch = Fetch::new(asked, Some(request.bindings));
                 match request.purpose {
-                    FetchPurpose::Restore | FetchPurpose::Resync => fetch.takes_own = true,
+                    FetchPurpose::Restore | FetchPurpose::Precaution | FetchPurpose::Resync => {
+                        fetch.takes_own = true
+                    }
                     FetchPurpose::AfterBacklog => {}
                     FetchPurpose::CatchUp => {
                         let filters = fetch.subscriptions.iter().map(|it| (&it.filter, ()));
@@ -398,7 +394,7 @@ impl SubscriberMachine {
         for (asked, code) in request.iter().zip(codes) {
             if !code.is_refusal() {
                 job.granted.insert(asked.filter.clone());
-            } else if !job.is_catch_up() {
+            } else if !job.is_routine() {
                 info!(
                     event = "retained_fetch_refused",
                     session = %self.config.name,
@@ -414,16 +410,16 @@ impl SubscriberMachine {
     fn fetch_received(&mut self) {
         self.backoff.survived();
         let took = self.line.now.saturating_sub(self.backoff.requested_at());
-        let is_catch_up = self
+        let is_routine = self
             .connection
             .job
             .as_ref()
-            .is_some_and(FetchJob::is_catch_up);
-        // The reconnect after a slow catch-up would cause the next one. So only a large one counts, and is the last.
-        let least = if is_catch_up { USUAL_QUEUE_LIMIT } else { 1 };
+            .is_some_and(FetchJob::is_routine);
+        // The reconnect after a slow routine fetch would cause the next one. So only a large one counts, and is the last.
+        let least = if is_routine { USUAL_QUEUE_LIMIT } else { 1 };
         if took > SLOW_FETCH && self.fetches.values() >= least {
             self.connection.was_slow = true;
-            if is_catch_up {
+            if is_routine {
                 self.effects.push_back(Effect::Overflowed(true));
             }
             warn!(
@@ -449,7 +445,7 @@ impl SubscriberMachine {
         (fetch.ended, job.has_backlog) = (Some(self.line.now), fetch.passed_backlog);
         self.backoff.completed(fetch.values);
         // A renewal would bring all retained messages as new ones, which is too much for each gap.
-        if !fetch.is_repetition() && !job.is_catch_up() {
+        if !fetch.is_repetition() && !job.is_routine() {
             let denied = fetch
                 .subscriptions
                 .iter()
@@ -598,7 +594,7 @@ impl SubscriberMachine {
             Err(RetainedError::Incomplete { values })
         } else if self.tracker.unrecognised().any(is_asked) {
             Err(RetainedError::Unrecognised { values })
-        } else if purpose == FetchPurpose::Restore {
+        } else if matches!(purpose, FetchPurpose::Restore | FetchPurpose::Precaution) {
             self.settlements.entry(job.id).or_default().reply = Some(values);
             return self.reply_if_settled(job.id);
         } else {
