@@ -346,7 +346,8 @@ sessions:
     # Whether the bridge sends all retained messages again when this destination seems to have lost them. The sign of such
     # a loss is that the broker no longer has the session. Set false for a broker that keeps no session for a client
     # that only publishes, such as RabbitMQ or ActiveMQ. On a two-way route, also set false for a broker that keeps its
-    # retained messages over a restart; see docs/src/retained.md.
+    # retained messages over a restart; see docs/src/retained.md. With false, the bridge also reads no retained message
+    # back, and has no default for `save_interval`.
     restore_retained: true
 
     # How often this destination saves its retained messages, for Mosquitto its autosave_interval. After a crash, such a
@@ -500,11 +501,10 @@ routes:
       # a session with one connection, and does not work with a shared subscription. On MQTT 3.1.1, it needs the bridge
       # bit. All routes with these topics have to set it.
       no_local: false
-      # After a subscription, the broker sends all retained messages that match. `forward` sends them on like other
-      # messages. `skip` leaves them out, for a destination that takes each message for an event. In both cases, the
-      # bridge forwards the retained messages that are published later.
-      # `always` is like `forward`, but asks for them again with each connection. Use it if devices publish
-      # retained messages with QoS 0, because the bridge misses those while it is disconnected.
+      # After a subscription, the broker sends all retained messages that match. With `auto`, only a destination that
+      # keeps a state gets them, and the bridge fetches those that have changed while it was disconnected.
+      # `forward` sends them to each destination, but fetches none after a gap. `always` sends all of them with each
+      # connection. `skip` leaves them out. In each case, the bridge forwards those that are published later.
       retained_replays: auto
 
     # forward   from the source to the destinations

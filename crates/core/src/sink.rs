@@ -146,7 +146,7 @@ pub trait Sink: Send + Sync + fmt::Debug {
     }
 
     /// The monotonic time of the last data on the latest lost connection. The destination may have crashed
-    /// then. If it shows what it has kept, the earlier value returns before the link is up again.
+    /// then. If it shows what it has kept, the value is corrected before the link is up again.
     fn cut_off_at(&self) -> Option<Duration> {
         None
     }

@@ -502,7 +502,10 @@ impl MessageHandler for WriterHandler {
     fn message(&mut self, publish: Publish, _: Option<AckTicket>) {
         let shared = &self.shared;
         if let Ok(message) = &publish.content {
-            let is_read_back = shared.read_back.as_ref().is_some_and(|it| it.take(message));
+            let is_read_back = shared
+                .read_back
+                .as_ref()
+                .is_some_and(|it| it.is_reply(message));
             if is_read_back || shared.drops.take(message, Vec::new) {
                 return;
             }

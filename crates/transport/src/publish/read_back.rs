@@ -21,6 +21,11 @@ const READ_TIMEOUT: Duration = Duration::from_secs(5);
 const LATE_MESSAGES: Duration = Duration::from_millis(500);
 /// The trial waits so long after the first retained message, which is often the first one of a burst.
 const TRIAL_DELAY: Duration = Duration::from_secs(1);
+/// So often the session tries to end its subscriptions. A broker may refuse that by closing the connection.
+const MAX_UNSUBSCRIBES: u8 = 2;
+
+/// Topics, each with the digest of the payload that has come.
+type ReadPayloads = BTreeMap<Topic, Option<u64>>;
 
 /// The read-backs of one session that only publishes.
 #[derive(Debug, Default)]
@@ -37,10 +42,10 @@ struct ReadBackState {
     /// The broker of the latest connection.
     broker: String,
     access: ReadAccess,
-    /// The topics of the latest request, each with the digest of the payload that has come.
-    topics: BTreeMap<Topic, Option<u64>>,
-    /// The broker may still have the subscriptions of that request.
-    is_subscribed: bool,
+    /// The topics of the latest request.
+    topics: ReadPayloads,
+    /// How often the session still tries to end the subscriptions of that request.
+    unsubscribes_left: u8,
 }
 
 /// Whether the broker lets the session read its own messages.
@@ -60,8 +65,8 @@ impl ReadBack {
         self.writes.lock().sending(message, now)
     }
 
-    /// Returns whether `message` is the reply to a request.
-    pub(super) fn take(&self, message: &Message) -> bool {
+    /// Returns whether `message` is the reply to a request, and then records it.
+    pub(super) fn is_reply(&self, message: &Message) -> bool {
         let mut state = self.state.lock();
         let Some(payload) = state.topics.get_mut(&message.topic) else {
             return false;
@@ -82,15 +87,16 @@ impl ReadBack {
         let reading = async {
             self.unsubscribe(line).await;
             if expected.is_empty() {
-                return None;
+                return ReadBackResult::Unknown;
             }
-            self.read(line, &expected).await
+            match self.read(line, &expected).await {
+                Some(payloads) => result_of(&expected, &payloads),
+                None => ReadBackResult::Unknown,
+            }
         };
-        let result = match timeout(READ_TIMEOUT, reading).await {
-            Ok(Some(intact)) if intact == expected.len() => ReadBackResult::Kept,
-            Ok(Some(_)) => ReadBackResult::Lost,
-            Ok(None) | Err(_) => ReadBackResult::Unknown,
-        };
+        let result = timeout(READ_TIMEOUT, reading)
+            .await
+            .unwrap_or(ReadBackResult::Unknown);
         if result == ReadBackResult::Kept {
             self.writes.lock().put_back(taken);
         } else {
@@ -128,17 +134,18 @@ impl ReadBack {
     /// Ends the subscriptions of the latest request.
     pub(super) async fn unsubscribe(&self, line: &SharedClient) {
         let topics: Vec<_> = {
-            let state = self.state.lock();
-            if !state.is_subscribed {
+            let mut state = self.state.lock();
+            if state.unsubscribes_left == 0 {
                 return;
             }
+            state.unsubscribes_left -= 1;
             state.topics.keys().map(ToString::to_string).collect()
         };
         line.limiter.request_turn().await;
         if let Some(answer) = line.unsubscribe(&topics)
             && line.granted(answer, READ_TIMEOUT).await.is_ok()
         {
-            self.state.lock().is_subscribed = false;
+            self.state.lock().unsubscribes_left = 0;
         }
     }
 
@@ -153,23 +160,26 @@ impl ReadBack {
         state.access != ReadAccess::Refused
     }
 
-    /// Subscribes to the topics of `expected`. Returns how many have their payload; `None` if the broker refuses
-    /// that, or does not answer.
-    async fn read(&self, line: &SharedClient, expected: &[RetainedWrite]) -> Option<usize> {
-        let subscription = |write: &RetainedWrite| {
+    /// Subscribes to the topics of `expected`. Returns what has come; `None` if the broker refuses that, or does not
+    /// answer.
+    async fn read(&self, line: &SharedClient, expected: &[RetainedWrite]) -> Option<ReadPayloads> {
+        let mut subscriptions = Vec::new();
+        for write in expected {
             let filter = TopicFilter::parse(write.topic.as_str()).ok()?;
-            filter.share_group().is_none().then_some(Subscription {
+            if filter.share_group().is_some() {
+                return None;
+            }
+            subscriptions.push(Subscription {
                 filter,
                 qos: QoS::AtMostOnce,
                 no_local: true,
-            })
-        };
-        let subscriptions: Vec<_> = expected.iter().map(subscription).collect::<Option<_>>()?;
+            });
+        }
         line.limiter.request_turn().await;
         {
             let mut state = self.state.lock();
             state.topics = expected.iter().map(|it| (it.topic.clone(), None)).collect();
-            state.is_subscribed = true;
+            state.unsubscribes_left = MAX_UNSUBSCRIBES;
         }
         let answer = line.subscribe(&subscriptions, RetainHandling::Always, None)?;
         let codes = line.granted(answer, READ_TIMEOUT).await.ok()?.answer.codes;
@@ -195,8 +205,21 @@ impl ReadBack {
         if state.topics.values().any(Option::is_some) {
             state.access = ReadAccess::Granted;
         }
-        let is_intact =
-            |it: &&RetainedWrite| state.topics.get(&it.topic) == Some(&Some(it.payload));
-        Some(expected.iter().filter(is_intact).count())
+        Some(state.topics.clone())
+    }
+}
+
+/// If only some messages differ, another client may have changed them, or the session may not read their topics.
+fn result_of(expected: &[RetainedWrite], read: &ReadPayloads) -> ReadBackResult {
+    let differs = |it: &&RetainedWrite| read.get(&it.topic) != Some(&Some(it.payload));
+    let differing: Vec<_> = expected
+        .iter()
+        .filter(differs)
+        .map(|it| it.sent_at)
+        .collect();
+    match differing.iter().min() {
+        None => ReadBackResult::Kept,
+        Some(_) if differing.len() == expected.len() => ReadBackResult::Lost,
+        Some(oldest) => ReadBackResult::LostSince(*oldest),
     }
 }

@@ -11,6 +11,8 @@ use std::time::Duration;
 pub(super) enum ReadBackResult {
     Kept,
     Lost,
+    /// The broker has some of them. The oldest other one was sent at this time.
+    LostSince(Duration),
     /// The session could not read them.
     Unknown,
 }
@@ -103,14 +105,13 @@ impl StateLossDetector {
             Some(_) => had_no_session && !is_refusal && (self.is_persistent || was_away),
         };
         self.is_publishing = true;
-        let is_lost = match read_back {
-            ReadBackResult::Kept => false,
-            ReadBackResult::Lost => true,
-            ReadBackResult::Unknown => seems_lost,
+        let is_lost;
+        (is_lost, self.cut_off_at) = match read_back {
+            ReadBackResult::Kept => (false, self.cut_off_before),
+            ReadBackResult::Lost => (true, self.cut_off_before),
+            ReadBackResult::LostSince(time) => (seems_lost, Some(time)),
+            ReadBackResult::Unknown => (seems_lost, self.cut_off_at),
         };
-        if read_back != ReadBackResult::Unknown {
-            self.cut_off_at = self.cut_off_before;
-        }
         self.cut_off_before = self.cut_off_at;
         if is_lost {
             self.lost = Some(self.ended);
@@ -165,10 +166,12 @@ mod tests {
 
     #[test]
     fn i44_a_read_back_counts_more_than_the_session_and_leaves_no_doubt_about_a_cut() {
-        use ReadBackResult::{Kept, Lost, Unknown};
+        use ReadBackResult::{Kept, Lost, LostSince, Unknown};
         for (has_session, read_back, is_lost, is_in_doubt) in [
             (false, Kept, false, false),
             (true, Lost, true, false),
+            (true, LostSince(Duration::ZERO), false, true),
+            (false, LostSince(Duration::ZERO), true, true),
             (true, Unknown, false, true),
         ] {
             let mut state = StateLossDetector::new(true, 1, Duration::ZERO);

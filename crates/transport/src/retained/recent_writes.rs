@@ -39,6 +39,7 @@ pub(crate) struct RetainedWrite {
     pub(crate) topic: Topic,
     /// The digest of the payload.
     pub(crate) payload: u64,
+    pub(crate) sent_at: Duration,
     bytes: usize,
     expires_at: Duration,
     number: u64,
@@ -83,6 +84,7 @@ impl RecentWrites {
         Some(RetainedWrite {
             topic: message.topic.clone(),
             payload,
+            sent_at: now,
             bytes,
             expires_at,
             number: self.number,

@@ -132,3 +132,23 @@ async fn i44_a_destination_that_hides_its_states_gets_only_those_of_the_last_sav
     bridge.until_logged("retained_repaired", 1).await;
     bridge.delivers("all", 26).await;
 }
+
+#[tokio::test]
+async fn i44_a_state_that_a_client_has_deleted_at_the_destination_restores_only_the_later_ones() {
+    let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+    let line = Proxy::start(cloud.port()).await;
+    let sessions = [
+        mqtt("plant", &source.url(), ""),
+        mqtt("cloud", &line.url(), "save_interval: 1s"),
+    ];
+    let bridge = start_bridge(&sessions, &[ALL]).await;
+    retain(source.port(), "v/saved", 20, "1").await;
+    until_read_back(&cloud, 1).await;
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    retain(source.port(), "v/recent", 1, "1").await;
+    bridge.delivers("all", 21).await;
+    publish(cloud.port(), [RawPublish::new("v/recent/0", "").retained()]).await;
+    line.cut(CutMode::Reset);
+    bridge.until_logged("retained_repaired", 1).await;
+    bridge.delivers("all", 22).await;
+}

@@ -16,6 +16,7 @@ use tracing::{info, warn};
 
 use super::{GRANT_POLL_INTERVAL, Restorer, fetch};
 use crate::RouteSpec;
+use crate::reconcile::damping::FetchDamping;
 
 /// In place of topics, two records say when the routes have started, and when they have stopped with
 /// nothing to send again.
@@ -41,6 +42,8 @@ struct RepairSchedule {
     /// The writes since this time of the wall clock may be lost.
     since: Option<Timestamp>,
     not_before: Duration,
+    /// A repair writes its topics again, so on a flapping line each one would cause the next.
+    damping: FetchDamping,
 }
 
 /// Records an orderly stop when it is dropped.
@@ -90,7 +93,14 @@ impl SaveIntervalRepair {
             // In a pair, another replica may have been active since this one was.
             if run.started.is_none() || run.started != self.sequence(STARTED) {
                 if self.start(clock) {
-                    schedule.since = Some(self.last_interval(interval.length(), clock.wall()));
+                    schedule.since = Some(match interval {
+                        // A power cut may have lost the latest records too, so all topics are sent.
+                        SaveInterval::Declared(_) => Timestamp::default(),
+                        // These routes catch up on the topics whose records are lost.
+                        SaveInterval::Assumed => {
+                            self.last_interval(interval.length(), clock.wall())
+                        }
+                    });
                 }
                 run.started = self.sequence(STARTED);
             }
@@ -225,7 +235,8 @@ impl RepairSchedule {
     fn done(&mut self, has_fetched: bool, now: Duration) {
         self.since = None;
         if has_fetched {
-            self.not_before = now + self.interval;
+            self.damping.fetched(now);
+            self.not_before = now + self.interval.max(self.damping.delay(now));
         }
     }
 }

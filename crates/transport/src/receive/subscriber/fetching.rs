@@ -143,10 +143,6 @@ impl FetchJob {
     pub(super) const fn is_unsubscribing(&self) -> bool {
         self.is_unsubscribing
     }
-
-    const fn is_routine(&self) -> bool {
-        matches!(self.reason, FetchReason::Requested { purpose, .. } if purpose.is_routine())
-    }
 }
 
 impl SubscriberMachine {
@@ -240,6 +236,7 @@ impl SubscriberMachine {
                     }
                 }
                 fetch.written_since = request.written_since;
+                fetch.is_routine = request.purpose.is_routine();
                 let reason = FetchReason::Requested {
                     purpose: request.purpose,
                     dropped_before: self.line.dropped_qos0,
@@ -394,7 +391,7 @@ impl SubscriberMachine {
         for (asked, code) in request.iter().zip(codes) {
             if !code.is_refusal() {
                 job.granted.insert(asked.filter.clone());
-            } else if !job.is_routine() {
+            } else if !self.fetches.latest().is_routine {
                 info!(
                     event = "retained_fetch_refused",
                     session = %self.config.name,
@@ -410,11 +407,7 @@ impl SubscriberMachine {
     fn fetch_received(&mut self) {
         self.backoff.survived();
         let took = self.line.now.saturating_sub(self.backoff.requested_at());
-        let is_routine = self
-            .connection
-            .job
-            .as_ref()
-            .is_some_and(FetchJob::is_routine);
+        let is_routine = self.fetches.latest().is_routine;
         // The reconnect after a slow routine fetch would cause the next one. So only a large one counts, and is the last.
         let least = if is_routine { USUAL_QUEUE_LIMIT } else { 1 };
         if took > SLOW_FETCH && self.fetches.values() >= least {
@@ -445,7 +438,7 @@ impl SubscriberMachine {
         (fetch.ended, job.has_backlog) = (Some(self.line.now), fetch.passed_backlog);
         self.backoff.completed(fetch.values);
         // A renewal would bring all retained messages as new ones, which is too much for each gap.
-        if !fetch.is_repetition() && !job.is_routine() {
+        if !fetch.is_repetition() && !fetch.is_routine {
             let denied = fetch
                 .subscriptions
                 .iter()
@@ -565,15 +558,6 @@ impl SubscriberMachine {
         let Some(job) = self.connection.job.take() else {
             return;
         };
-        if matches!(
-            job.reason,
-            FetchReason::Requested {
-                purpose: FetchPurpose::Resync,
-                ..
-            }
-        ) {
-            self.effects.push_back(Effect::Overflowed(false));
-        }
         let (purpose, dropped_before) = match job.reason {
             FetchReason::First => return,
             FetchReason::Check(identifier) => {
@@ -594,12 +578,17 @@ impl SubscriberMachine {
             Err(RetainedError::Incomplete { values })
         } else if self.tracker.unrecognised().any(is_asked) {
             Err(RetainedError::Unrecognised { values })
+        } else if purpose.is_routine() && self.backoff.is_denial_in_doubt() {
+            Err(RetainedError::Interrupted)
         } else if matches!(purpose, FetchPurpose::Restore | FetchPurpose::Precaution) {
             self.settlements.entry(job.id).or_default().reply = Some(values);
             return self.reply_if_settled(job.id);
         } else {
             Ok(values)
         };
+        if purpose == FetchPurpose::Resync && result.is_ok() {
+            self.effects.push_back(Effect::Overflowed(false));
+        }
         self.reply(job.id, result);
     }
 
@@ -619,7 +608,8 @@ impl SubscriberMachine {
             self.then([AgendaItem::Save]);
         }
         let values = self.fetches.values();
-        if values >= USUAL_QUEUE_LIMIT {
+        // Without any retained message, a dead line is the more likely cause.
+        if values > 0 {
             self.effects.push_back(Effect::Overflowed(true));
         }
         self.abort_job(RetainedError::Incomplete { values });

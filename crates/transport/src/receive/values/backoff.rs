@@ -24,6 +24,8 @@ const DENIED_FOR: Duration = Duration::from_secs(600);
 pub(in crate::receive) struct FetchBackoff {
     /// How many connections in a row have ended on a fetch that was not granted.
     closes: usize,
+    /// A fetch that counted as denied has got its further attempt.
+    was_retried: bool,
     /// How many connections in a row have ended on the UNSUBSCRIBE of a fetch.
     unsubscribe_closes: u8,
     /// When the latest fetch was requested.
@@ -40,6 +42,7 @@ impl FetchBackoff {
     /// How long the next fetch waits, because earlier ones have ended with their connections.
     pub(in crate::receive) fn next_delay(&mut self, now: Duration) -> Duration {
         if now >= self.requested_at + DENIED_FOR {
+            self.was_retried |= self.closes >= DELAYS_AFTER_CLOSES.len();
             self.closes = self.closes.min(DELAYS_AFTER_CLOSES.len() - 1);
         }
         let after_closes = DELAYS_AFTER_CLOSES.get(self.closes).copied();
@@ -50,6 +53,11 @@ impl FetchBackoff {
     /// Whether a fetch may use subscriptions of its own.
     pub(in crate::receive) const fn may_subscribe(&self) -> bool {
         self.closes < DELAYS_AFTER_CLOSES.len() && !self.has_given_up()
+    }
+
+    /// Whether the fetch counts as denied, although a line that broke again and again may have been the cause.
+    pub(in crate::receive) const fn is_denial_in_doubt(&self) -> bool {
+        self.closes >= DELAYS_AFTER_CLOSES.len() && !self.was_retried
     }
 
     /// Whether the broker loses a part of its retained messages each time.
@@ -69,6 +77,7 @@ impl FetchBackoff {
     /// The broker has kept the connection open after the SUBSCRIBE.
     pub(in crate::receive) const fn survived(&mut self) {
         self.closes = 0;
+        self.was_retried = false;
     }
 
     /// Counts an attempt to end the subscriptions of a fetch. Returns `false` if the broker has closed the
@@ -111,5 +120,23 @@ impl FetchBackoff {
     /// repeat that. `dropped` is the number of all dropped QoS 0 messages.
     pub(in crate::receive) fn overflows_again(&mut self, dropped: u64) -> bool {
         (1..dropped).contains(&std::mem::replace(&mut self.dropped_qos0, dropped))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn i36_three_closes_deny_a_fetch_only_if_a_later_attempt_fails_too() {
+        let mut backoff = FetchBackoff::default();
+        for _ in DELAYS_AFTER_CLOSES {
+            backoff.requested(Duration::ZERO);
+        }
+        assert!(!backoff.may_subscribe() && backoff.is_denial_in_doubt());
+        backoff.next_delay(DENIED_FOR);
+        assert!(backoff.may_subscribe());
+        backoff.requested(DENIED_FOR);
+        assert!(!backoff.may_subscribe() && !backoff.is_denial_in_doubt());
     }
 }

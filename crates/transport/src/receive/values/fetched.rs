@@ -42,6 +42,8 @@ pub(in crate::receive) struct Fetch {
     pub(in crate::receive) takes_own: bool,
     /// See [`RetainedReplay::written_since`].
     pub(in crate::receive) written_since: Option<Timestamp>,
+    /// See [`FetchPurpose::is_routine`](bridge_core::FetchPurpose::is_routine).
+    pub(in crate::receive) is_routine: bool,
     /// Messages may have waited at the broker when it sent the retained messages.
     pub(in crate::receive) passed_backlog: bool,
     /// How many retained messages have arrived.
@@ -222,6 +224,7 @@ impl Fetch {
             to_verify: Some(to_verify),
             skips_forwarded: self.skips_forwarded.clone(),
             takes_own: self.takes_own,
+            is_routine: self.is_routine,
             written_since: self.written_since,
             ..Self::new(found.collect(), self.receivers.clone())
         })
