@@ -292,7 +292,12 @@ impl Bridge {
         };
         let subscription = |filter| Subscription {
             filter: TopicFilter::parse(filter).unwrap(),
-            qos: QoS::ExactlyOnce,
+            // A route of QoS 2 does not catch up.
+            qos: if plan.has_states() {
+                QoS::AtLeastOnce
+            } else {
+                QoS::ExactlyOnce
+            },
             no_local: false,
         };
         let subscriptions = filters.map(subscription);

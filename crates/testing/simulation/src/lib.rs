@@ -23,6 +23,7 @@
 //! Those from [`GROUPING`](plan::GROUPING) on give a `$share` group that grows, shrinks and restarts.
 //! Those from [`TWO_WAY`](plan::TWO_WAY) on give a two-way route, with retained messages.
 //! Those from [`EXACTLY_ONCE`](plan::EXACTLY_ONCE) on cut the power and the lines amid bursts of QoS 2.
+//! Those from [`STATES`](plan::STATES) on change retained states during each fault.
 //!
 //! ```text
 //!   seed ─► Plan ─► World ─┬─ Bridge: Reader ─► Runtime ─► Writer    (real)

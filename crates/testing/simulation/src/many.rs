@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use std::{fs, io, thread};
 
 use bridge_simulation::plan::{
-    BATCHING, CHANGING, EXACTLY_ONCE, GROUPING, METERING, STEPPING, TWO_WAY, WAY_BACK,
+    BATCHING, CHANGING, EXACTLY_ONCE, GROUPING, METERING, STATES, STEPPING, TWO_WAY, WAY_BACK,
 };
 use bridge_simulation::{Plan, Without, WorldOutcome};
 use bridge_testkit::ExceptionCounts;
@@ -78,6 +78,8 @@ pub(crate) fn run(first: u64, lasts: Duration) -> ExitCode {
                 seed % WAY_BACK + GROUPING
             } else if seed % 13 == 8 {
                 seed % WAY_BACK + EXACTLY_ONCE
+            } else if seed % 13 == 9 {
+                seed % WAY_BACK + STATES
             } else if seed % 5 < 2 {
                 seed % WAY_BACK + WAY_BACK
             } else {

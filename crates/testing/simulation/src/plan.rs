@@ -9,6 +9,7 @@ mod load;
 pub(crate) mod meters;
 pub(crate) mod scenario;
 mod server;
+mod states;
 mod steps;
 mod two_way;
 mod way_back;
@@ -36,6 +37,7 @@ pub use load::{Bottleneck, CONGESTED};
 pub use meters::{METERING, MeterJob, MeterSetup};
 pub use scenario::InvalidScenario;
 pub use server::{BATCHING, ServerFault, ServerSetup};
+pub use states::STATES;
 pub use steps::{FILTERED, PARTS, STEPPING, set_steps};
 pub use two_way::{CLOUD, TWO_WAY, TwoWayEdit, TwoWayFile, TwoWaySetup};
 pub use way_back::{BACK, WAY_BACK, WayBack};
@@ -377,6 +379,9 @@ impl Plan {
     }
 
     fn with_enough_memory(seed: u64) -> Self {
+        if seed >= STATES {
+            return Self::with_states(seed);
+        }
         if seed >= EXACTLY_ONCE {
             return Self::with_qos2(seed);
         }

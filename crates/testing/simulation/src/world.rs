@@ -116,6 +116,7 @@ async fn run_world(plan: &Plan, shown: bool) -> WorldOutcome {
     };
     attend(&mut bridges, Instant::now() + quiet).await;
     let mut findings = match &bridges[..] {
+        _ if plan.has_states() => judge::judge_states(plan, &around),
         _ if plan.has_equal_payloads() => judge::judge_count(plan, &around),
         all if plan.meters.is_some() => judge::judge_meters(plan, all, &around),
         all if plan.has_steps => judge::judge_steps(plan, all, &around).await,

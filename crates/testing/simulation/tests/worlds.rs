@@ -15,7 +15,7 @@ use bridge_simulation::broker::{BrokerRefusal, Rule, Which};
 use bridge_simulation::network::Reach;
 use bridge_simulation::plan::{
     BATCHING, Bottleneck, CHANGING, EXACTLY_ONCE, Exit, Fault, GROUPING, GroupSetup, METERING,
-    MemberFault, Plan, Return, SOURCE, STEPPING, TWO_WAY, Trouble, WAY_BACK,
+    MemberFault, Plan, Return, SOURCE, STATES, STEPPING, TWO_WAY, Trouble, WAY_BACK,
 };
 use bridge_testkit::{ProtocolLevel, RawPublish};
 
@@ -107,6 +107,11 @@ fn i08_worlds_with_two_way_routes_set_no_writer_back() {
 #[test]
 fn i39_bursts_of_qos_2_arrive_once_through_power_cuts_and_lost_connections() {
     keep_the_promises(EXACTLY_ONCE..EXACTLY_ONCE + 24);
+}
+
+#[test]
+fn i44_destinations_end_with_the_states_that_have_changed_during_a_fault() {
+    keep_the_promises(STATES..STATES + 24);
 }
 
 /// These worlds fail if any one of the four packets of an exchange does not wait for its sync.

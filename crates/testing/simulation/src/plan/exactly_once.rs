@@ -88,7 +88,7 @@ impl Plan {
 
 impl Draw {
     /// A fault after which brokers and store still have their state.
-    fn interruption(&mut self, host: &'static str, is_pair: bool) -> Trouble {
+    pub(super) fn interruption(&mut self, host: &'static str, is_pair: bool) -> Trouble {
         match self.between(0, 13) {
             0..=4 if !is_pair => Trouble::PowerCut(false),
             0 => Trouble::DatabaseAway(self.pick(&[Reach::Refused, Reach::Silent])),

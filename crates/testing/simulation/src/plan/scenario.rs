@@ -186,7 +186,7 @@ pub(super) mod messages {
 mod tests {
     use super::*;
     use crate::plan::{
-        BATCHING, CHANGING, EXACTLY_ONCE, GROUPING, METERING, STEPPING, TWO_WAY, WAY_BACK,
+        BATCHING, CHANGING, EXACTLY_ONCE, GROUPING, METERING, STATES, STEPPING, TWO_WAY, WAY_BACK,
     };
 
     #[test]
@@ -201,6 +201,7 @@ mod tests {
             GROUPING,
             TWO_WAY,
             EXACTLY_ONCE,
+            STATES,
         ] {
             for plan in (first..first + 24).map(Plan::of) {
                 let read = Plan::from_scenario(&plan.to_scenario()).unwrap();
