@@ -9,7 +9,8 @@ use bridge_queue::{Journal, JournalOptions};
 use bridge_runtime::ConditionType as Type;
 use bridge_testkit::systems::HttpApp;
 use bridge_testkit::{
-    Behaviour, Mosquitto, RawClient, RawPublish, ScriptedBroker, ShiftedClock, TestConfig, wait_for,
+    Behaviour, Mosquitto, Proxy, RawClient, RawPublish, ScriptedBroker, ShiftedClock, TestConfig,
+    wait_for,
 };
 
 use super::views::{Views, admin_section, command, with_admin};
