@@ -232,10 +232,12 @@ impl DropCounter {
             return false;
         }
         state.current.requests.closed(self.clock.wall());
-        if state.current.requests.access != Access::Granted {
-            self.log_refusal(&mut state, "the connection has ended at the subscription");
-        }
         request == Request::Trial
+    }
+
+    /// See [`Requests::unreachable`].
+    pub(crate) fn connect_failed(&self) {
+        self.state.lock().current.requests.unreachable();
     }
 
     /// Another replica may have used the session, and may have saved later values.
@@ -255,6 +257,9 @@ impl DropCounter {
             let left = std::mem::replace(&mut state.current, known);
             let name = std::mem::replace(&mut state.broker, broker);
             state.others.insert(name, left);
+        }
+        if state.current.requests.connected() {
+            self.log_refusal(state, "the connection has ended at the subscription");
         }
         if self.keeps_messages() {
             state

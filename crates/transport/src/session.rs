@@ -243,6 +243,7 @@ impl MqttSession {
                 Err(disconnect_reason) => {
                     // The broker is not available, and may behave differently when it returns.
                     self.closes = CloseHistory::default();
+                    side.drop_counter().connect_failed();
                     let all = self.connector.failed();
                     self.lifecycle.failed(&broker, &disconnect_reason, all)
                 }

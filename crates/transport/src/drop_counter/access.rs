@@ -1,8 +1,8 @@
 //! Decides whether one broker may be asked for its counter.
 //!
 //! Some brokers refuse a subscription by closing the connection. So the first request, the *trial*, is the
-//! first thing on a new connection, when a close costs nothing. A line that breaks looks like such a
-//! refusal (I36), and access rules change. So after a day, the next connection repeats the trial.
+//! first thing on a new connection, when a close costs nothing. A line that breaks for a moment looks
+//! like such a refusal (I36), and access rules change. So after a day, the next connection repeats the trial.
 
 use std::time::Duration;
 
@@ -39,6 +39,8 @@ pub(super) struct Requests {
     latest: Duration,
     /// How many of them have ended with a close.
     closes: u32,
+    /// When the broker has closed the latest connection during a request, until the next attempt to connect.
+    closed_at: Option<Timestamp>,
 }
 
 impl Requests {
@@ -81,11 +83,26 @@ impl Requests {
     }
 
     /// The broker has closed the connection during a request.
-    pub(super) fn closed(&mut self, wall: Timestamp) {
+    pub(super) const fn closed(&mut self, wall: Timestamp) {
+        self.closed_at = Some(wall);
+    }
+
+    /// An attempt to connect has failed. So the broker or the line has gone away, which explains a close.
+    pub(super) const fn unreachable(&mut self) {
+        self.closed_at = None;
+    }
+
+    /// The broker has accepted a connection. Returns whether the close of the previous one was a refusal.
+    pub(super) fn connected(&mut self) -> bool {
+        let Some(closed_at) = self.closed_at.take() else {
+            return false;
+        };
         self.closes = self.closes.saturating_add(1);
-        if self.access != Access::Granted || self.closes >= REFUSING_CLOSES {
-            self.refused(wall);
+        let is_refusal = self.access != Access::Granted || self.closes >= REFUSING_CLOSES;
+        if is_refusal {
+            self.refused(closed_at);
         }
+        is_refusal
     }
 }
 
@@ -95,11 +112,25 @@ mod tests {
 
     const MONDAY: Timestamp = Timestamp::from_millis(1_800_000_000_000);
 
+    fn close_and_reconnect(requests: &mut Requests) -> bool {
+        requests.closed(MONDAY);
+        requests.connected()
+    }
+
+    #[test]
+    fn i36_a_close_at_the_start_of_an_outage_is_no_refusal() {
+        let mut requests = Requests::default();
+        requests.closed(MONDAY);
+        requests.unreachable();
+        assert!(!requests.connected());
+        assert!(requests.needs_trial(MONDAY));
+    }
+
     #[test]
     fn i36_a_close_at_the_trial_is_believed_for_a_day() {
         let mut requests = Requests::default();
         assert!(requests.needs_trial(MONDAY));
-        requests.closed(MONDAY);
+        assert!(close_and_reconnect(&mut requests));
         assert!(!requests.needs_trial(MONDAY.after(RETRY_AFTER / 2)));
         assert!(requests.needs_trial(MONDAY.after(RETRY_AFTER)));
     }
@@ -109,11 +140,11 @@ mod tests {
         let mut requests = Requests::default();
         for _ in 0..3 {
             requests.granted();
-            requests.closed(MONDAY);
-            requests.closed(MONDAY);
+            close_and_reconnect(&mut requests);
+            close_and_reconnect(&mut requests);
             assert_eq!(requests.access, Access::Granted);
         }
-        requests.closed(MONDAY);
+        close_and_reconnect(&mut requests);
         assert!(matches!(requests.access, Access::Refused { .. }));
     }
 
