@@ -192,7 +192,7 @@ impl Restorer {
             had_backlog |= self.until_source_is_up_to_date().await && !is_first;
             let lost = self.sink.state_lost();
             let Some((source, mut request, has_steps)) = self.request(|_| true) else {
-                if !self.retired_two_way().is_empty() {
+                if !self.retired_filters().is_empty() {
                     sleep(GRANT_POLL_INTERVAL).await;
                     continue;
                 }
@@ -205,7 +205,7 @@ impl Restorer {
             request.unless_sent_since =
                 lost.filter(|at| !(is_interrupted || had_backlog || (has_steps && *at > started)));
             let mut left_out = refused_of(&*source, &request.filters);
-            left_out.extend(self.retired_two_way());
+            left_out.extend(self.retired_filters());
             let done = (lost, left_out);
             match fetch(&*source, request, has_steps).await {
                 Ok(0) | Err(RetainedError::Unsupported | RetainedError::Shared) => return done,
@@ -244,15 +244,30 @@ impl Restorer {
         }
     }
 
-    /// The filters of the retired two-way routes between the two sessions. When such a route is used again,
-    /// its fetch leaves out the messages that have come from the destination. So it still needs the restore.
-    fn retired_two_way(&self) -> Vec<TopicFilter> {
+    /// The filters of the retired routes between the two sessions that still need the restore. When a two-way
+    /// route is used again, its fetch leaves out the messages that have come from the destination. And a
+    /// one-way route leaves out those that it has forwarded before.
+    fn retired_filters(&self) -> Vec<TopicFilter> {
         let topology = self.topology.current();
-        let retired = topology.in_order().filter(|(route, spec, _)| {
-            self.connects(route, spec) && route.is_two_way() && (route.retired || spec.retired)
-        });
-        let filters = retired.flat_map(|(route, ..)| filters_of(route));
-        (filters.filter(|_| self.way_back(&topology).is_some())).collect()
+        let has_way_back = self.way_back(&topology).is_some();
+        let active = self
+            .request(|_| true)
+            .map(|(_, request, _)| request.filters);
+        let is_active = |filter: &TopicFilter| active.iter().flatten().any(|it| it == filter);
+        let mut filters = Vec::new();
+        for (route, spec, _) in topology.in_order() {
+            if !self.connects(route, spec) {
+                continue;
+            }
+            if has_way_back && route.is_two_way() {
+                if route.retired || spec.retired {
+                    filters.extend(filters_of(route));
+                }
+            } else if route.retired {
+                filters.extend(filters_of(route).filter(|it| !is_active(it)));
+            }
+        }
+        filters
     }
 
     fn connects(&self, route: &RouteSpec, binding: &BindingSpec) -> bool {
@@ -264,7 +279,7 @@ impl Restorer {
         let Some((source, request, _)) = self.request(|_| true) else {
             return false;
         };
-        let (refused, retired) = (refused_of(&*source, filters), self.retired_two_way());
+        let (refused, retired) = (refused_of(&*source, filters), self.retired_filters());
         let is_used = |filter: &TopicFilter| request.filters.iter().any(|it| it.overlaps(filter));
         source.state() != SourceState::Down
             && (filters.iter())
