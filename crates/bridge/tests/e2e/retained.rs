@@ -38,7 +38,8 @@ async fn start_bridge(sessions: &[(&str, String)], routes: &[&str]) -> Bridge {
 
 /// The fields of an MQTT session.
 fn mqtt(name: &'static str, url: &str, more: &str) -> (&'static str, String) {
-    (name, format!("url: {url}, client_id: {name}, {more}"))
+    let settings = format!("url: {url}, client_id: {name}, {more}");
+    (name, settings.trim_end_matches([',', ' ']).to_owned())
 }
 
 /// Publishes `count` retained messages below `prefix`. Every tenth has QoS 0.

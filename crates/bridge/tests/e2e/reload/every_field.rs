@@ -114,7 +114,7 @@ const CHANGES: &[(&str, &str)] = &[
     ),
     ("except: [\"sensors/test/#\"]", "except: [\"sensors/x/#\"]"),
     ("      qos: 1\n", "      qos: 2\n"),
-    ("retained_replays: forward", "retained_replays: skip"),
+    ("retained_replays: auto", "retained_replays: skip"),
     ("delivery: store_and_forward", "delivery: outbox"),
     ("trail_key: .order.id", "trail_key: order-id"),
     (".temp != null", ".temp > 0"),

@@ -7,7 +7,9 @@ use bridge_testkit::{
 };
 
 use super::{PROTOCOLS, mqtt, retain, start_bridge, until_same_values};
-use crate::fixture::{Bridge, TIMEOUT, eventually, publish, subscriber, take_down, values};
+use crate::fixture::{
+    Bridge, GRANTING, TIMEOUT, eventually, publish, subscriber, take_down, values,
+};
 
 const ALL: &str =
     "all: { from: { session: plant, topics: ['v/#'] }, bindings: { out: { session: cloud } } }";
@@ -289,7 +291,9 @@ async fn i36_a_fetch_that_is_denied_silently_or_by_closing_costs_neither_values_
 
 #[tokio::test]
 async fn i36_a_destination_that_only_seems_to_have_lost_its_values_gets_them_once_more() {
-    let (plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
+    // The bridge cannot read its messages back.
+    let cloud = Mosquitto::builder().acl("topic write v/#");
+    let (plant, cloud) = tokio::join!(Mosquitto::start(), cloud.start());
     let mut line = Proxy::start(cloud.port()).await;
     retain(plant.port(), "v", 20, "1").await;
     let forgetful = "protocol: 3.1.1, session_mode: ephemeral";
@@ -304,6 +308,7 @@ async fn i36_a_destination_that_only_seems_to_have_lost_its_values_gets_them_onc
     publish(plant.port(), [RawPublish::new("v/live", "x")]).await;
     line.accept().await;
     bridge.delivers("all", 41).await;
+    cloud.reload(GRANTING).await;
     until_values(&cloud, 20).await;
 }
 

@@ -29,9 +29,10 @@ impl Refused {
             mqtt("plant", &source.url(), PROTOCOLS[0]),
             mqtt("cloud", &cloud.url(), PROTOCOLS[0]),
         ];
+        // A catch-up would send the newest messages again after a kill.
         let route = format!(
-            "all: {{ from: {{ session: plant, topics: ['#'] }}, bindings: {{ out: {{ session: cloud, \
-             {binding} deferred: {{ window: 1s, retry_interval: 1s }} }} }} }}"
+            "all: {{ from: {{ session: plant, topics: ['#'], retained_replays: forward }}, \
+             bindings: {{ out: {{ session: cloud, {binding} deferred: {{ window: 1s, retry_interval: 1s }} }} }} }}"
         );
         let bridge = start_bridge(&sessions, &[&route]).await;
         bridge.until_live("all/out", 1).await;

@@ -82,6 +82,10 @@ async fn i08_a_restore_that_has_begun_is_finished_after_a_kill_and_only_once() {
         bridge.start_again().await;
         until_same_values(cloud.port(), source.port()).await;
         eventually("the restore is over", || is("finished")).await;
+        if protocol == PROTOCOLS[0] {
+            // After a kill, a route that catches up also sends its last save interval again.
+            bridge.until_logged("retained_repaired", 1).await;
+        }
 
         bridge.stop().await;
         let earlier = source.log().len();

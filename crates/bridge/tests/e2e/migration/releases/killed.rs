@@ -18,6 +18,7 @@ use crate::fixture::{
 /// The first release whose data has this part.
 const FIRST: &str = "0.3.0";
 
+/// The route `pump` does not catch up, because that would renew the record that the release has written.
 const ROUTES: &str = "routes:
   orders:
     from: { session: plant, topics: [orders], qos: 2 }
@@ -26,7 +27,7 @@ const ROUTES: &str = "routes:
     from: { session: plant, topics: [reports] }
     bindings: { out: { session: cloud } }
   pump:
-    from: { session: plant, topics: [pump] }
+    from: { session: plant, topics: [pump], retained_replays: forward }
     bindings: { out: { session: cloud, deferred: { window: 1s, retry_interval: 1s } } }
   devices:
     direction: both

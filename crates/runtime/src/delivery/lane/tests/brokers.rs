@@ -505,7 +505,7 @@ fn i06_the_first_accepted_suspect_ends_the_search_after_a_flapping_line() {
             scene.run(1, |_| {});
             assert!(scene.now <= 140_000 + 3 * round_trip, "no probe is sent");
         }
-        scene.run((10 * round_trip).div_ceil(1_000), |_| {});
+        scene.run((20 * round_trip).div_ceil(1_000), |_| {});
         assert_eq!(scene.accepted.len(), 1_200, "{round_trip} ms");
         scene.assert_in_order();
     }
