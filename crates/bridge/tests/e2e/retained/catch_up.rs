@@ -76,6 +76,9 @@ async fn i44_an_ephemeral_source_forwards_no_unchanged_state_after_a_reconnect()
     let bridge = start_bridge(&sessions, &[ALL]).await;
     until_fetched(&source, 1).await;
     bridge.drained(30).await;
+    // The destination had no session. That restore needs no fetch only if it looks before the reconnect.
+    let restores = bridge.installation.data_dir().join("state/restores.json");
+    eventually("the first start is over", || restores.exists()).await;
     line.cut(CutMode::Reset);
     until_fetched(&source, 2).await;
     has_delivered(&bridge, &source, 30).await;
