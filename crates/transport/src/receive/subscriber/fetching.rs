@@ -227,7 +227,7 @@ impl SubscriberMachine {
                 let mut fetch = Fetch::new(asked, Some(request.bindings));
                 match request.purpose {
                     FetchPurpose::Restore | FetchPurpose::Precaution | FetchPurpose::Resync => {
-                        fetch.takes_own = true
+                        fetch.takes_own = true;
                     }
                     FetchPurpose::AfterBacklog => {}
                     FetchPurpose::CatchUp => {
