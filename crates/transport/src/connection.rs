@@ -56,6 +56,8 @@ pub(crate) use shared_client::{
     RecordedOffer, ResponseSlot, SharedClient, SubscribeError, SubscribeResponse, answer_of,
 };
 
+/// How many filters one SUBSCRIBE or UNSUBSCRIBE contains: some brokers refuse more.
+pub(crate) const MAX_FILTERS_PER_REQUEST: usize = 8;
 /// How many topic aliases a broker may use.
 const TOPIC_ALIASES: u16 = 64;
 /// The client disconnects, but the broker has to publish its will anyway: MQTT 5 §3.14.2.1.

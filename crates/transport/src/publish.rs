@@ -13,7 +13,7 @@ mod packet;
 pub(crate) mod pool;
 mod publish_handle;
 mod read_back;
-mod state_loss;
+pub(crate) mod state_loss;
 mod turns;
 
 use std::future::pending;
@@ -300,7 +300,7 @@ impl WriterShared {
         // only its own topics.
         let reads_back = config.repairs_retained && !role.subscribes() && config.connections == 1;
         Arc::new(Self {
-            read_back: reads_back.then(ReadBack::default),
+            read_back: reads_back.then(|| ReadBack::new(two_way.records().clone(), &config)),
             state_loss: Mutex::new(StateLossDetector::new(is_persistent, brokers, line.now())),
             has_subscriptions: AtomicBool::new(false),
             found_subscriptions: Notify::new(),
@@ -502,11 +502,10 @@ impl MessageHandler for WriterHandler {
     fn message(&mut self, publish: Publish, _: Option<AckTicket>) {
         let shared = &self.shared;
         if let Ok(message) = &publish.content {
-            let is_read_back = shared
-                .read_back
-                .as_ref()
-                .is_some_and(|it| it.is_reply(message));
-            if is_read_back || shared.drops.take(message, Vec::new) {
+            let read_back = shared.read_back.as_ref();
+            if shared.drops.take(message, Vec::new)
+                || read_back.is_some_and(|it| it.is_reply(message))
+            {
                 return;
             }
         }

@@ -5,14 +5,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Message, QoS, Subscription, Topic, TopicFilter, digest_of};
+use bridge_core::{Message, QoS, RetainedKey, Subscription, Topic, TopicFilter, digest_of};
 use bridge_mqtt::RetainHandling;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
 use super::state_loss::ReadBackResult;
-use crate::connection::SharedClient;
+use crate::SessionConfig;
+use crate::connection::{MAX_FILTERS_PER_REQUEST, SharedClient};
+use crate::retained::echoes::SessionRecords;
 use crate::retained::recent_writes::{RecentWrites, RetainedWrite};
 
 /// How long a new connection waits for the messages, before it publishes.
@@ -28,9 +30,10 @@ const MAX_UNSUBSCRIBES: u8 = 2;
 type ReadPayloads = BTreeMap<Topic, Option<u64>>;
 
 /// The read-backs of one session that only publishes.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct ReadBack {
     pub(crate) writes: Arc<Mutex<RecentWrites>>,
+    records: SessionRecords,
     state: Mutex<ReadBackState>,
     /// Notified when a retained message is sent, and when one is read.
     sent: Notify,
@@ -54,22 +57,39 @@ enum ReadAccess {
     #[default]
     Untried,
     Granted,
-    /// With a code, with a close, or by sending nothing.
+    /// With a code, with a close, or by sending nothing or something else.
     Refused,
 }
 
 impl ReadBack {
+    pub(super) fn new(records: SessionRecords, config: &SessionConfig) -> Self {
+        // A declared interval may be long enough to include the writes of an earlier process.
+        let writes = RecentWrites::new(config.save_interval.is_some());
+        Self {
+            writes: Arc::new(Mutex::new(writes)),
+            records,
+            state: Mutex::default(),
+            sent: Notify::new(),
+            read: Notify::new(),
+        }
+    }
+
     /// See [`RecentWrites::sending`].
     pub(super) fn sending(&self, message: &Message, now: Duration) -> Option<RetainedWrite> {
         self.sent.notify_one();
-        self.writes.lock().sending(message, now)
+        let is_recorded = || {
+            let key = RetainedKey::in_session(self.records.session, &message.topic);
+            self.records.all.get(key).is_some()
+        };
+        self.writes.lock().sending(message, now, is_recorded)
     }
 
     /// Returns whether `message` is the reply to a request, and then records it.
     pub(super) fn is_reply(&self, message: &Message) -> bool {
         let mut state = self.state.lock();
         let Some(payload) = state.topics.get_mut(&message.topic) else {
-            return false;
+            // RabbitMQ replies with a slash in the place of each dot.
+            return state.unsubscribes_left > 0 && message.qos == QoS::AtMostOnce;
         };
         *payload = Some(digest_of(&message.payload));
         self.read.notify_one();
@@ -79,28 +99,27 @@ impl ReadBack {
     /// Checks a new connection to `broker`, before it publishes. If the connection ends meanwhile, the next one has
     /// nothing to read. So a broker that has begun to refuse by closing costs one connection.
     pub(super) async fn check(&self, line: &SharedClient, broker: &str) -> ReadBackResult {
-        let mut expected = self.writes.lock().to_read(line.now());
+        let plan = self.writes.lock().to_read(line.now());
         let taken = self.writes.lock().take();
-        if !self.begin_connection(broker) {
-            expected.clear();
+        let mut payloads = None;
+        if self.begin_connection(broker) && !plan.writes.is_empty() {
+            let reading = async {
+                self.unsubscribe(line).await;
+                self.read(line, &plan.writes).await
+            };
+            payloads = timeout(READ_TIMEOUT, reading).await.ok().flatten();
         }
-        let reading = async {
-            self.unsubscribe(line).await;
-            if expected.is_empty() {
-                return ReadBackResult::Unknown;
+        let result = payloads.map_or(ReadBackResult::Unknown, |payloads| {
+            plan.result(|write| has(&payloads, write))
+        });
+        match result {
+            ReadBackResult::Kept | ReadBackResult::Unproven => self.writes.lock().put_back(taken),
+            ReadBackResult::Unknown => self.writes.lock().forget_topics(),
+            ReadBackResult::Lost | ReadBackResult::LostSince(_) => {
+                self.writes.lock().forget_topics();
+                // The broker may only hide some topics. A trial after the repair shows that.
+                self.state.lock().access = ReadAccess::Untried;
             }
-            match self.read(line, &expected).await {
-                Some(payloads) => result_of(&expected, &payloads),
-                None => ReadBackResult::Unknown,
-            }
-        };
-        let result = timeout(READ_TIMEOUT, reading)
-            .await
-            .unwrap_or(ReadBackResult::Unknown);
-        if result == ReadBackResult::Kept {
-            self.writes.lock().put_back(taken);
-        } else {
-            self.writes.lock().forget_topics();
         }
         result
     }
@@ -113,40 +132,56 @@ impl ReadBack {
         loop {
             self.sent.notified().await;
             sleep(TRIAL_DELAY).await;
-            if !self.writes.lock().to_read(line.now()).is_empty() {
+            if !self.writes.lock().to_read(line.now()).writes.is_empty() {
                 return;
             }
         }
     }
 
-    /// Reads a message that the broker has just accepted. A broker that hides it would seem to lose its
-    /// retained messages with each connection.
+    /// Reads the messages that the broker has just accepted. A broker that hides or changes some would seem to lose
+    /// them with each connection.
     pub(super) async fn try_access(&self, line: &SharedClient) {
-        let mut newest = self.writes.lock().to_read(line.now());
-        newest.truncate(1);
-        if !newest.is_empty() {
-            // This stays if the connection ends now.
-            self.state.lock().access = ReadAccess::Refused;
-            self.read(line, &newest).await;
+        let writes = self.writes.lock().to_read(line.now()).writes;
+        if writes.is_empty() {
+            return;
+        }
+        // This stays if the connection ends now.
+        self.state.lock().access = ReadAccess::Refused;
+        let Some(payloads) = self.read(line, &writes).await else {
+            return;
+        };
+        // On a slow line, publishing goes on before the replies have come.
+        let mut unchanged = self.writes.lock().to_read(line.now()).writes;
+        unchanged.retain(|it| writes.contains(it));
+        if unchanged.iter().all(|write| has(&payloads, write)) {
+            self.state.lock().access = ReadAccess::Granted;
         }
     }
 
     /// Ends the subscriptions of the latest request.
     pub(super) async fn unsubscribe(&self, line: &SharedClient) {
         let topics: Vec<_> = {
-            let mut state = self.state.lock();
+            let state = self.state.lock();
             if state.unsubscribes_left == 0 {
                 return;
             }
-            state.unsubscribes_left -= 1;
             state.topics.keys().map(ToString::to_string).collect()
         };
-        line.limiter.request_turn().await;
-        if let Some(answer) = line.unsubscribe(&topics)
-            && line.granted(answer, READ_TIMEOUT).await.is_ok()
-        {
-            self.state.lock().unsubscribes_left = 0;
+        let mut answers = Vec::new();
+        for request in topics.chunks(MAX_FILTERS_PER_REQUEST) {
+            line.limiter.request_turn().await;
+            let Some(answer) = line.unsubscribe(request) else {
+                return;
+            };
+            answers.push(answer);
         }
+        self.state.lock().unsubscribes_left -= 1;
+        for answer in answers {
+            if line.granted(answer, READ_TIMEOUT).await.is_err() {
+                return;
+            }
+        }
+        self.state.lock().unsubscribes_left = 0;
     }
 
     /// Returns whether the broker may have the recent writes, and may show them.
@@ -175,17 +210,22 @@ impl ReadBack {
                 no_local: true,
             });
         }
-        line.limiter.request_turn().await;
         {
             let mut state = self.state.lock();
             state.topics = expected.iter().map(|it| (it.topic.clone(), None)).collect();
             state.unsubscribes_left = MAX_UNSUBSCRIBES;
         }
-        let answer = line.subscribe(&subscriptions, RetainHandling::Always, None)?;
-        let codes = line.granted(answer, READ_TIMEOUT).await.ok()?.answer.codes;
-        if codes.iter().any(|code| code.is_refusal()) {
-            self.state.lock().access = ReadAccess::Refused;
-            return None;
+        let mut answers = Vec::new();
+        for request in subscriptions.chunks(MAX_FILTERS_PER_REQUEST) {
+            line.limiter.request_turn().await;
+            answers.push(line.subscribe(request, RetainHandling::Always, None)?);
+        }
+        for answer in answers {
+            let codes = line.granted(answer, READ_TIMEOUT).await.ok()?.answer.codes;
+            if codes.iter().any(|code| code.is_refusal()) {
+                self.state.lock().access = ReadAccess::Refused;
+                return None;
+            }
         }
         let all_read = async {
             while self.state.lock().topics.values().any(Option::is_none) {
@@ -201,25 +241,10 @@ impl ReadBack {
             () = all_read => {}
             () = no_more => {}
         }
-        let mut state = self.state.lock();
-        if state.topics.values().any(Option::is_some) {
-            state.access = ReadAccess::Granted;
-        }
-        Some(state.topics.clone())
+        Some(self.state.lock().topics.clone())
     }
 }
 
-/// If only some messages differ, another client may have changed them, or the session may not read their topics.
-fn result_of(expected: &[RetainedWrite], read: &ReadPayloads) -> ReadBackResult {
-    let differs = |it: &&RetainedWrite| read.get(&it.topic) != Some(&Some(it.payload));
-    let differing: Vec<_> = expected
-        .iter()
-        .filter(differs)
-        .map(|it| it.sent_at)
-        .collect();
-    match differing.iter().min() {
-        None => ReadBackResult::Kept,
-        Some(_) if differing.len() == expected.len() => ReadBackResult::Lost,
-        Some(oldest) => ReadBackResult::LostSince(*oldest),
-    }
+fn has(payloads: &ReadPayloads, write: &RetainedWrite) -> bool {
+    payloads.get(&write.topic) == Some(&Some(write.payload))
 }

@@ -8,8 +8,10 @@ use std::time::Duration;
 
 /// What the retained messages at a broker have shown, at the beginning of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum ReadBackResult {
+pub(crate) enum ReadBackResult {
     Kept,
+    /// The broker has them, but an earlier save may have had them too.
+    Unproven,
     Lost,
     /// The broker has some of them. The oldest other one was sent at this time.
     LostSince(Duration),
@@ -108,6 +110,7 @@ impl StateLossDetector {
         let is_lost;
         (is_lost, self.cut_off_at) = match read_back {
             ReadBackResult::Kept => (false, self.cut_off_before),
+            ReadBackResult::Unproven => (false, self.cut_off_at),
             ReadBackResult::Lost => (true, self.cut_off_before),
             ReadBackResult::LostSince(time) => (seems_lost, Some(time)),
             ReadBackResult::Unknown => (seems_lost, self.cut_off_at),

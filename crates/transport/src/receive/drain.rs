@@ -23,11 +23,10 @@ use bridge_mqtt::ConnAck;
 use tokio::time::timeout;
 use tracing::{info, warn};
 
-use super::subscribe::planner::MAX_FILTERS_PER_REQUEST;
 use super::subscribe::status::unsupported_code;
 use super::subscriptions::SubscriberShell;
 use crate::SessionConfig;
-use crate::connection::{SharedClient, SubscribeError};
+use crate::connection::{MAX_FILTERS_PER_REQUEST, SharedClient, SubscribeError};
 
 /// How long a session that reconnects may take to become empty.
 const RECONNECT_DRAIN_TIMEOUT: Duration = Duration::from_secs(5);

@@ -1,16 +1,18 @@
 //! Remembers the latest retained messages with which a session has changed its broker (I44). For the design see
 //! `docs/dev/design-mqtt.md#reading-back`.
 //!
-//! A broker that returns to its last save loses the newest changes. So if it still has these messages, it has
-//! the older ones too.
+//! A broker that returns to its last save loses the newest changes. So if it still has a change that no earlier save
+//! can have had, it has the older ones too. Such a change is a *proof*.
 
 use std::collections::{HashMap, VecDeque};
 use std::time::Duration;
 
 use bridge_core::{Message, QoS, Topic, digest_of};
 
-/// So many messages are read back. With only one, a switch that is back in its saved state would hide a loss.
-const MAX_WRITES: usize = 8;
+use crate::publish::state_loss::ReadBackResult;
+
+/// So many messages are read back.
+const MAX_WRITES: usize = 32;
 /// Beside the newest message, only so many bytes are read back, because nothing is published meanwhile.
 const MAX_FURTHER_BYTES: usize = 8 << 10;
 /// A larger payload is not read back.
@@ -23,14 +25,23 @@ const EXPIRY_MARGIN: Duration = Duration::from_secs(10);
 /// The retained messages that one session has sent. Times are monotonic.
 #[derive(Debug, Default)]
 pub(crate) struct RecentWrites {
-    /// The latest message of each topic, by the digest of the topic.
-    topics: HashMap<u64, LatestWrite>,
+    /// By the digest of the topic.
+    topics: HashMap<u64, WrittenTopic>,
     /// The accepted changes of different topics, the newest last.
     accepted: VecDeque<RetainedWrite>,
     /// Counts the writes.
     number: u64,
-    /// The writes up to this number say nothing about the later ones.
-    cleared_at: u64,
+    /// The latest write that is not in `accepted`, although no later one has replaced it.
+    unread: Option<u64>,
+}
+
+/// The messages to read back.
+#[derive(Debug, Default)]
+pub(crate) struct ReadPlan {
+    /// The newest first.
+    pub(crate) writes: Vec<RetainedWrite>,
+    /// The number of the latest write that is not read.
+    unread: Option<u64>,
 }
 
 /// A retained message that changes its topic.
@@ -40,9 +51,19 @@ pub(crate) struct RetainedWrite {
     /// The digest of the payload.
     pub(crate) payload: u64,
     pub(crate) sent_at: Duration,
+    /// As far as the session remembers, the topic has never had this payload.
+    is_proof: bool,
     bytes: usize,
     expires_at: Duration,
     number: u64,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct WrittenTopic {
+    latest: LatestWrite,
+    /// One byte of the digest of each of the last payloads, the newest last. So a switch that returns to an earlier
+    /// state is recognised.
+    history: [u8; 8],
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -53,24 +74,46 @@ enum LatestWrite {
     Accepted(u64),
 }
 
+// === impl RecentWrites ===
+
 impl RecentWrites {
+    /// With `has_earlier`, the writes of an earlier process count as unread.
+    pub(crate) fn new(has_earlier: bool) -> Self {
+        Self {
+            unread: has_earlier.then_some(0),
+            ..Self::default()
+        }
+    }
+
     /// A retained message is being sent. If it is returned, give it to [`Self::accepted`] after its answer.
-    pub(crate) fn sending(&mut self, message: &Message, now: Duration) -> Option<RetainedWrite> {
+    /// `is_recorded` says whether the store knows of an earlier message of the topic.
+    pub(crate) fn sending(
+        &mut self,
+        message: &Message,
+        now: Duration,
+        is_recorded: impl FnOnce() -> bool,
+    ) -> Option<RetainedWrite> {
         let topic = topic_digest(&message.topic);
         let payload = digest_of(&message.payload);
-        if self.topics.get(&topic) == Some(&LatestWrite::Accepted(payload)) {
+        let known = self.topics.get(&topic).copied();
+        if known.is_some_and(|it| it.latest == LatestWrite::Accepted(payload)) {
             return None;
         }
         if self.topics.len() >= MAX_TOPICS {
             self.topics.clear();
         }
         self.number += 1;
-        self.topics.insert(topic, LatestWrite::Open(self.number));
+        let [mark, ..] = payload.to_le_bytes();
+        let is_proof = known.map_or_else(|| !is_recorded(), |it| !it.history.contains(&mark));
+        let mut history = known.map_or([mark; 8], |it| it.history);
+        history[0] = mark;
+        history.rotate_left(1);
+        let latest = LatestWrite::Open(self.number);
+        self.topics.insert(topic, WrittenTopic { latest, history });
         self.accepted.retain(|it| it.topic != message.topic);
         let bytes = message.payload.len();
         if message.qos == QoS::AtMostOnce || bytes > MAX_PAYLOAD_BYTES {
-            // The broker may lose only this message, so the earlier ones show nothing.
-            self.take();
+            self.unread = Some(self.number);
             return None;
         }
         if bytes == 0 {
@@ -85,6 +128,7 @@ impl RecentWrites {
             topic: message.topic.clone(),
             payload,
             sent_at: now,
+            is_proof,
             bytes,
             expires_at,
             number: self.number,
@@ -93,42 +137,40 @@ impl RecentWrites {
 
     /// The broker has accepted a message.
     pub(crate) fn accepted(&mut self, write: RetainedWrite) {
-        let Some(latest) = self.topics.get_mut(&topic_digest(&write.topic)) else {
+        let Some(WrittenTopic { latest, .. }) = self.topics.get_mut(&topic_digest(&write.topic))
+        else {
             return;
         };
         if *latest != LatestWrite::Open(write.number) {
             return;
         }
         *latest = LatestWrite::Accepted(write.payload);
-        if write.number > self.cleared_at {
-            if self.accepted.len() >= MAX_WRITES {
-                self.accepted.pop_front();
-            }
-            self.accepted.push_back(write);
+        if self.accepted.len() >= MAX_WRITES {
+            let oldest = self.accepted.pop_front();
+            self.unread = self.unread.max(oldest.map(|it| it.number));
         }
+        self.accepted.push_back(write);
     }
 
-    /// The messages to read back, the newest first.
-    pub(crate) fn to_read(&self, now: Duration) -> Vec<RetainedWrite> {
-        let (mut chosen, mut further_bytes) = (Vec::new(), 0);
+    pub(crate) fn to_read(&self, now: Duration) -> ReadPlan {
+        let (mut writes, mut unread, mut further_bytes) = (Vec::new(), self.unread, 0);
         for write in self.accepted.iter().rev() {
             if write.expires_at < now + EXPIRY_MARGIN {
                 continue;
             }
-            if !chosen.is_empty() {
-                further_bytes += write.bytes;
+            let bytes = if writes.is_empty() { 0 } else { write.bytes };
+            if further_bytes + bytes > MAX_FURTHER_BYTES {
+                unread = unread.max(Some(write.number));
+            } else {
+                further_bytes += bytes;
+                writes.push(write.clone());
             }
-            if further_bytes > MAX_FURTHER_BYTES {
-                break;
-            }
-            chosen.push(write.clone());
         }
-        chosen
+        ReadPlan { writes, unread }
     }
 
     /// Removes the accepted changes, and returns them for [`Self::put_back`].
     pub(crate) fn take(&mut self) -> VecDeque<RetainedWrite> {
-        self.cleared_at = self.number;
         std::mem::take(&mut self.accepted)
     }
 
@@ -140,6 +182,32 @@ impl RecentWrites {
     /// The broker may have lost any message, so sending it again is a change.
     pub(crate) fn forget_topics(&mut self) {
         self.topics = HashMap::new();
+        if self.number > 0 {
+            self.unread = Some(self.number);
+        }
+    }
+}
+
+// === impl ReadPlan ===
+
+impl ReadPlan {
+    /// What follows if the broker has just those writes for which `is_kept` holds.
+    pub(crate) fn result(&self, is_kept: impl Fn(&RetainedWrite) -> bool) -> ReadBackResult {
+        let Some(oldest_lost) = self.writes.iter().rfind(|it| !is_kept(it)) else {
+            let mut proofs = self.writes.iter().filter(|it| it.is_proof);
+            if self.unread.is_none() || proofs.any(|it| Some(it.number) > self.unread) {
+                return ReadBackResult::Kept;
+            }
+            return ReadBackResult::Unproven;
+        };
+        let is_older_proof = |it: &RetainedWrite| it.is_proof && it.number < oldest_lost.number;
+        let is_all_read = self.unread.is_none() && self.writes.iter().any(&is_kept);
+        // Another client may have changed these topics. But without a proof, the loss may reach back to any time.
+        if is_all_read || self.writes.iter().any(is_older_proof) {
+            ReadBackResult::LostSince(oldest_lost.sent_at)
+        } else {
+            ReadBackResult::Lost
+        }
     }
 }
 
@@ -151,11 +219,12 @@ fn topic_digest(topic: &Topic) -> u64 {
 mod tests {
     use super::*;
 
-    /// The topics to read back after these events. `a1` sends the payload `1` to the topic `a`, and `+` or `-`
-    /// accepts or refuses the oldest open message. A `!` at the end means QoS 0, and a `?` that it expires.
-    fn to_read(events: &str) -> String {
+    /// The plan after these events, one in each second. `a1` sends the payload `1` to the topic `a`, and `+` or `-`
+    /// accepts or refuses the oldest open message. A `!` at the end means QoS 0, a `?` that it expires, and a `*`
+    /// that it is large. An earlier process has written the topic `r`.
+    fn plan(events: &str) -> ReadPlan {
         let (mut writes, mut open) = (RecentWrites::default(), VecDeque::new());
-        for event in events.split(' ') {
+        for (event, second) in events.split_whitespace().zip(0..) {
             if matches!(event, "+" | "-") {
                 let write: Option<RetainedWrite> = open.pop_front().unwrap();
                 if let (Some(write), "+") = (write, event) {
@@ -163,18 +232,21 @@ mod tests {
                 }
                 continue;
             }
-            let (topic, payload) = event.trim_end_matches(['!', '?']).split_at(1);
-            let mut message = Message::new(Topic::parse(topic).unwrap(), payload.to_owned());
+            let text = event.trim_end_matches(['!', '?', '*']);
+            let topic = text.trim_end_matches(char::is_numeric);
+            let size = if event.ends_with('*') { 9_000 } else { 1 };
+            let payload = text[topic.len()..].repeat(size);
+            let mut message = Message::new(Topic::parse(topic).unwrap(), payload);
             message.qos = if event.ends_with('!') {
                 QoS::AtMostOnce
             } else {
                 QoS::AtLeastOnce
             };
             message.properties.message_expiry = event.ends_with('?').then_some(60);
-            open.push_back(writes.sending(&message, Duration::ZERO));
+            let now = Duration::from_secs(second);
+            open.push_back(writes.sending(&message, now, || topic == "r"));
         }
-        let chosen = writes.to_read(Duration::from_secs(60));
-        chosen.iter().map(|it| it.topic.as_str()).collect()
+        writes.to_read(Duration::from_secs(60))
     }
 
     #[test]
@@ -189,12 +261,42 @@ mod tests {
             ("a1 - b1 + a1 +", "ab"),
             ("a1 + b1 + a +", "b"),
             ("a1 + b1? +", "a"),
-            ("a1 + b1!", ""),
-            ("a1 b1! +", ""),
-            ("a1! b1 + +", "b"),
-            ("a1 + b1 + c1 + d1 + e1 + f1 + g1 + h1 + i1 +", "ihgfedcb"),
+            ("a1 + b1!", "a"),
+            ("a1 + b1* + c1 +", "ca"),
         ] {
-            assert_eq!(to_read(events), topics, "{events}");
+            let writes = plan(events).writes;
+            let read: String = writes.iter().map(|it| it.topic.as_str()).collect();
+            assert_eq!(read, topics, "{events}");
+        }
+    }
+
+    #[test]
+    fn i44_only_a_payload_that_is_new_to_its_topic_speaks_for_the_unread_writes() {
+        use ReadBackResult::{Kept, Lost, LostSince, Unproven};
+        let door = |n| format!("{0}1 + {0}2 + {0}1 + ", "d".repeat(n));
+        let doors: String = (1..=MAX_WRITES).map(door).collect();
+        let since = |second| LostSince(Duration::from_secs(second));
+        for (events, lost, result) in [
+            ("a1 + b1 + b2 + b1 +", "", Kept),
+            ("a1 + b1 + b2 + b1 +", "a", since(0)),
+            ("a1 + b1 +", "b", since(2)),
+            ("a1 + b1 +", "ab", Lost),
+            ("a1! + b1 +", "", Kept),
+            ("a1! + r1 +", "", Unproven),
+            ("a1! + r1 + r2 +", "", Kept),
+            ("a1! + r1 + b1 +", "b", Lost),
+            ("b1 + a1! +", "", Unproven),
+            ("a1* + b1 + b2 + b1 +", "", Unproven),
+            (&format!("a1 + {doors}"), "", Unproven),
+            (&format!("a1 + {doors} b1 +"), "", Kept),
+            (&format!("a1 + {doors} b1 +"), "b", Lost),
+        ] {
+            let is_kept = |it: &RetainedWrite| !lost.contains(it.topic.as_str());
+            assert_eq!(
+                plan(events).result(is_kept),
+                result,
+                "{events} without {lost}"
+            );
         }
     }
 }

@@ -10,13 +10,17 @@ use crate::fixture::{eventually, publish, take_down};
 const ALL: &str =
     "all: { from: { session: plant, topics: ['v/#'] }, bindings: { out: { session: cloud } } }";
 
-/// Waits until the bridge has read a message back for the `count`th time.
+/// Waits until the bridge has read messages back on `count` connections.
 async fn until_read_back(cloud: &Mosquitto, count: usize) {
     eventually("the read-back has ended", || {
         let log = cloud.log();
-        let requests = log.split("Received UNSUBSCRIBE from cloud").skip(1);
-        let is_read_back = |rest: &&str| rest.lines().nth(1).is_some_and(|it| it.contains("v/"));
-        requests.filter(is_read_back).count() >= count
+        let is_read_back =
+            |request: &str| request.lines().nth(1).is_some_and(|it| it.contains("v/"));
+        let has_read = |connection: &&str| {
+            let mut requests = connection.split("Received UNSUBSCRIBE from cloud").skip(1);
+            requests.any(is_read_back)
+        };
+        log.split(" as cloud").filter(has_read).count() >= count
     })
     .await;
 }
@@ -151,4 +155,85 @@ async fn i44_a_state_that_a_client_has_deleted_at_the_destination_restores_only_
     line.cut(CutMode::Reset);
     bridge.until_logged("retained_repaired", 1).await;
     bridge.delivers("all", 22).await;
+}
+
+#[tokio::test]
+async fn i44_switches_that_are_back_in_their_saved_state_hide_no_loss() {
+    for doors in [8, 100] {
+        let source = Mosquitto::start().await;
+        let mut cloud = Mosquitto::builder().persistence(true).start().await;
+        let sessions = [
+            mqtt("plant", &source.url(), ""),
+            mqtt("cloud", &cloud.url(), ""),
+        ];
+        retain(source.port(), "v/pump", 1, "running").await;
+        retain(source.port(), "v/door", doors, "closed").await;
+        let bridge = start_bridge(&sessions, &[ALL]).await;
+        until_read_back(&cloud, 1).await;
+        // The broker saves at an orderly stop.
+        cloud.restart().await;
+        bridge.until_logged("session_connected", 3).await;
+        retain(source.port(), "v/pump", 1, "stopped").await;
+        retain(source.port(), "v/door", doors, "open").await;
+        retain(source.port(), "v/door", doors, "closed").await;
+        bridge.drained(3 * doors as u64 + 2).await;
+        cloud.kill().await;
+        cloud.restart().await;
+        until_same_values(cloud.port(), source.port()).await;
+    }
+}
+
+#[tokio::test]
+async fn i44_a_destination_that_hides_some_states_is_not_restored_at_each_reconnect() {
+    let source = Mosquitto::start().await;
+    let acl = "topic readwrite v/shown/#\ntopic write v/hidden/#";
+    let cloud = Mosquitto::builder().acl(acl).start().await;
+    let line = Proxy::start(cloud.port()).await;
+    let sessions = [
+        mqtt("plant", &source.url(), ""),
+        mqtt("cloud", &line.url(), "save_interval: 1s"),
+    ];
+    let bridge = start_bridge(&sessions, &[ALL]).await;
+    retain(source.port(), "v/shown", 1, "1").await;
+    until_read_back(&cloud, 1).await;
+    retain(source.port(), "v/hidden", 40, "1").await;
+    bridge.drained(41).await;
+    let requests = || {
+        cloud
+            .log()
+            .matches("Received UNSUBSCRIBE from cloud")
+            .count()
+    };
+    let before = requests();
+    line.cut(CutMode::Reset);
+    bridge.until_logged("retained_restored", 1).await;
+    // The read-back and the trial after the restore have four requests each.
+    eventually("the trial has ended", || requests() >= before + 8).await;
+    // The rule is about time, so the interval has to pass.
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    line.cut(CutMode::Reset);
+    bridge.until_logged("session_connected", 4).await;
+    publish(source.port(), [RawPublish::new("v/shown/marker", "x")]).await;
+    bridge.delivers("all", 83).await;
+    assert_eq!(bridge.logged("retained_restored"), 1);
+}
+
+#[tokio::test]
+#[ignore = "long suite: it waits for two save intervals"]
+async fn i44_a_bridge_that_is_killed_long_after_its_last_write_sends_nothing_again() {
+    let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+    let sessions = [
+        mqtt("plant", &source.url(), ""),
+        mqtt("cloud", &cloud.url(), ""),
+    ];
+    retain(source.port(), "v", 20, "1").await;
+    let mut bridge = start_bridge(&sessions, &[ALL]).await;
+    bridge.drained(20).await;
+    tokio::time::sleep(Duration::from_secs(125)).await;
+    bridge.kill().await;
+    bridge.start_with_empty_log().await;
+    // A repair would begin within a second.
+    tokio::time::sleep(Duration::from_secs(3)).await;
+    publish(source.port(), [RawPublish::new("v/marker", "x")]).await;
+    bridge.delivers("all", 1).await;
 }

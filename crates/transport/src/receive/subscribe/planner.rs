@@ -25,10 +25,9 @@ use std::time::Duration;
 use bridge_core::{Backoff, Subscription, TopicFilter};
 use bridge_mqtt::Protocol;
 
+use crate::connection::MAX_FILTERS_PER_REQUEST;
 use crate::connection::close_cause::CloseCause;
 
-/// How many filters one SUBSCRIBE or UNSUBSCRIBE contains: some brokers refuse more.
-pub(in crate::receive) const MAX_FILTERS_PER_REQUEST: usize = 8;
 /// After this many closed connections on a single filter, the filter counts as refused.
 const CLOSES_UNTIL_REFUSED: u32 = 2;
 /// The same for a filter that the broker has granted before. It is higher, because a network

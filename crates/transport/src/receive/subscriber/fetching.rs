@@ -21,9 +21,8 @@ use super::{
     Action, AgendaItem, Effect, FetchId, NextAction, SubscribePurpose, SubscribeStep,
     SubscriberMachine, SubscriberTimer, Waiting,
 };
-use crate::connection::SubscribeError;
+use crate::connection::{MAX_FILTERS_PER_REQUEST, SubscribeError};
 use crate::receive::subscribe::ledger::ReplayPlan;
-use crate::receive::subscribe::planner::MAX_FILTERS_PER_REQUEST;
 use crate::receive::values::fetched::{Fetch, respelled};
 use crate::receive::values::replays::USUAL_QUEUE_LIMIT;
 use crate::retained::ReplayRule;

@@ -15,9 +15,9 @@ use super::{
     SubscribeRound, SubscriberMachine, SubscriberTimer, UnsubscribePurpose, Waiting,
 };
 use crate::DesiredSubscriptions;
+use crate::connection::MAX_FILTERS_PER_REQUEST;
 use crate::receive::subscribe::known_filters::FilterAudiences;
 use crate::receive::subscribe::ledger::ReplayPlan;
-use crate::receive::subscribe::planner::MAX_FILTERS_PER_REQUEST;
 use crate::receive::subscribe::status::unsupported_code;
 use crate::receive::values::fetched::REGULAR_IDENTIFIER;
 use crate::retained::ReplayRule;
