@@ -216,8 +216,8 @@ impl Restorer {
                         destination = %self.destination,
                         values,
                         "the destination lacks a recent retained message or the session of the bridge, or is \
-                         another broker; the bridge sends all retained messages again; if this broker keeps \
-                         them, set `restore_retained: false`"
+                         another broker; the bridge sends all retained messages again; if this happens often \
+                         and without a loss, set `restore_retained: false`"
                     );
                     return done;
                 }

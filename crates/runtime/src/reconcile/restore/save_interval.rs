@@ -18,10 +18,11 @@ use super::{GRANT_POLL_INTERVAL, Restorer, fetch};
 use crate::RouteSpec;
 use crate::reconcile::damping::FetchDamping;
 
-/// In place of topics, two records say when the routes have started, and when they have stopped with
-/// nothing to send again.
+/// In place of topics, three records say when the routes have started, when they have stopped with
+/// nothing to send again, and when they were last known to be connected.
 const STARTED: u64 = 0;
 const STOPPED: u64 = 1;
+const CONNECTED: u64 = 2;
 
 /// Repairs the retained messages that one source has for one destination.
 #[derive(Debug)]
@@ -29,7 +30,7 @@ pub(crate) struct SaveIntervalRepair {
     records: Arc<RetainedRecords>,
     /// The session digest of the destination.
     destination: u32,
-    /// The session digest of [`STARTED`] and [`STOPPED`].
+    /// The session digest of [`STARTED`] and the other two.
     pair: u32,
 }
 
@@ -113,7 +114,12 @@ impl SaveIntervalRepair {
                 },
                 // Both a change of the link and the end of the wait lead to the next check.
                 Some((_, wait)) => drop(timeout(wait, sink.changed(link)).await),
-                None => drop(sink.changed(link).await),
+                None => {
+                    let length = interval.length();
+                    if timeout(length, sink.changed(link)).await.is_err() {
+                        self.note_connected(length, clock);
+                    }
+                }
             }
         }
     }
@@ -127,13 +133,26 @@ impl SaveIntervalRepair {
         has_crashed
     }
 
+    /// Records that the connection has lasted, until the latest write is older than `interval`.
+    fn note_connected(&self, interval: Duration, clock: &dyn Clock) {
+        let noted = self.sequence(CONNECTED).unwrap_or_default().time();
+        let unsaved = RecordSequence::at(before(noted, interval));
+        if self
+            .records
+            .any(self.destination, |it| it.sequence >= unsaved)
+        {
+            self.note(CONNECTED, clock);
+        }
+    }
+
     /// When the last interval of a process began that has crashed. The writes of the last second may be those of
     /// this process, so they do not count.
     fn last_interval(&self, interval: Duration, now: Timestamp) -> Timestamp {
         let end = before(now, Duration::from_secs(1));
         let latest = self
             .records
-            .latest_before(self.destination, RecordSequence::at(end));
+            .latest_before(self.destination, RecordSequence::at(end))
+            .max(self.sequence(CONNECTED));
         before(latest.map_or(end, RecordSequence::time), interval)
     }
 
@@ -170,9 +189,14 @@ impl SaveIntervalRepair {
         let leads_back = restorer.way_back(&topology).is_some();
         let is_repaired = |route: &RouteSpec| match interval {
             SaveInterval::Declared(_) => !(leads_back && route.is_two_way()),
-            // The broker does not retain the messages in a bundle.
             SaveInterval::Assumed => {
-                route.catches_up() && route.bindings.iter().all(|it| it.bundling().is_none())
+                let mut bindings = route
+                    .bindings
+                    .iter()
+                    .filter(|it| restorer.connects(route, it));
+                // The broker does not retain the messages in a bundle.
+                route.catches_up()
+                    && bindings.all(|it| route.mirrors_to(it) && it.bundling().is_none())
             }
         };
         let request = restorer.request(|route| is_needed && is_repaired(route));
@@ -187,6 +211,10 @@ impl SaveIntervalRepair {
         request.written_since = Some(since);
         if interval == SaveInterval::Assumed {
             request.purpose = FetchPurpose::Precaution;
+            // A fetched message would overtake the backlog of the source, and an older one would then replace it.
+            if !source.connection().caught_up().await {
+                return None;
+            }
         }
         let (from, to) = (&restorer.source, &restorer.destination);
         match fetch(&*source, request, has_steps).await {
@@ -195,8 +223,8 @@ impl SaveIntervalRepair {
                 event = "retained_repaired",
                 source = %from,
                 destination = %to,
-                "the destination may have crashed before it saved its retained messages; the bridge \
-                 has fetched the topics that it wrote within `save_interval`, and sends them again"
+                "the destination lacks recent retained messages, or cannot show that it has kept them over \
+                 a lost connection or a crash of the bridge; the bridge sends these topics again"
             ),
             Err(
                 error @ (RetainedError::Incomplete { .. } | RetainedError::Unrecognised { .. }),
