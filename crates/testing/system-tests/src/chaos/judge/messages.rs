@@ -210,7 +210,8 @@ impl<'a> FlowJudge<'a> {
                 continue;
             }
             let may_be_replay = self.may_replay(sent, receipt);
-            let passed = highest.add(*number, &sent.topic, may_be_replay);
+            let may_catch_up = self.may_catch_up(sent, receipt);
+            let passed = highest.add(*number, &sent.topic, may_be_replay || may_catch_up);
             // A change explains that newer messages pass the old queue. If messages of the old queue
             // pass each other, that needs an excuse of its own.
             let taken = self.transfer(*number).and_then(|it| it.acknowledged);
@@ -237,6 +238,9 @@ impl<'a> FlowJudge<'a> {
                 () if redriven.contains(number) => Some(Exception::OrderRedriven),
                 () if self.is_denied(*number, receipt.at) => Some(Exception::OrderDeferred),
                 () if may_be_replay => Some(Exception::OrderRetainedReplay),
+                () if may_catch_up && passed == PassedBy::OtherTopics => {
+                    Some(Exception::OrderRetainedReplay)
+                }
                 () if unexplained == PassedBy::None => Some(Exception::OrderAcrossChange),
                 () if self.was_left_at_a_silent_consumer(sent, receipt) => {
                     Some(Exception::OrderRedelivered)
@@ -512,6 +516,29 @@ impl<'a> FlowJudge<'a> {
         let mut causes = kills.chain(changes);
         sent.retain
             && !self.flow.skips_replays
+            && causes.any(|fault| receipt.at.is_none_or(|at| fault.start <= at))
+    }
+
+    fn catches_up(&self) -> bool {
+        let profile = self.plan.profile;
+        !self.flow.skips_replays && profile.is_mqtt(self.flow.from) && profile.qos() < 2
+    }
+
+    /// Whether the fetch after a gap may have brought this message.
+    fn may_catch_up(&self, sent: &PublishRecord, receipt: &ObservedMessage) -> bool {
+        let is_gap = |fault: &TimedFault| {
+            interruptions(fault) > 0 && receipt.at.is_none_or(|at| fault.start <= at)
+        };
+        sent.retain && self.catches_up() && self.faults.iter().any(is_gap)
+    }
+
+    /// Whether the bridge may have sent a retained message again, because nothing shows that the destination has it.
+    fn may_repair(&self, sent: &PublishRecord, receipt: &ObservedMessage) -> bool {
+        let faults = self.faults.iter();
+        let kills = faults.filter(|it| it.kind == FaultKind::Kill && it.node.is_bridge());
+        let mut causes = kills.chain(self.breaks());
+        sent.retain
+            && self.catches_up()
             && causes.any(|fault| receipt.at.is_none_or(|at| fault.start <= at))
     }
 

@@ -31,8 +31,11 @@ impl FlowJudge<'_> {
         let (mut previous, mut replays) = (BTreeMap::new(), BTreeMap::<usize, u64>::new());
         let mut explained = BTreeMap::<(usize, usize), u64>::new();
         let mut duplicates = BTreeMap::<usize, usize>::new();
+        let mut newest = BTreeMap::<&str, usize>::new();
         for (number, receipt) in &self.arrivals {
             let sent = &self.published[*number];
+            let newest = newest.entry(&sent.topic).or_default();
+            *newest = (*newest).max(*number);
             let Some(before) = previous.insert(number, *receipt) else {
                 continue;
             };
@@ -40,7 +43,8 @@ impl FlowJudge<'_> {
             let duplicates = duplicates.entry(*number).or_default();
             *duplicates += 1;
             let replays = replays.entry(*number).or_default();
-            let is_replay = self.may_replay(sent, receipt) && *replays < max_replays;
+            let is_repair = number == newest && self.may_repair(sent, receipt);
+            let is_replay = (is_repair || self.may_replay(sent, receipt)) && *replays < max_replays;
             *replays += u64::from(is_replay);
             let mut excuse = is_replay.then_some(Exception::DuplicateRetainedReplay);
             let faults = self.faults.iter().enumerate();
