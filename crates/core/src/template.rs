@@ -6,6 +6,7 @@ mod parse;
 mod shape;
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::fmt;
 
 use bytes::Bytes;
@@ -13,7 +14,9 @@ use bytes::Bytes;
 use self::filter::TemplateFilter;
 pub use self::parse::{InvalidTemplate, TemplateProblem};
 pub use self::shape::TopicShape;
-use crate::{InvalidTopic, JsonPath, MessageId, Name, NotJson, StoredMessage, Timestamp, Topic};
+use crate::{
+    InvalidTopic, JsonPath, MessageId, Name, NotJson, StoredMessage, Timestamp, Topic, TopicFilter,
+};
 
 /// A parsed template such as `plants/7/{topic}`.
 ///
@@ -225,6 +228,29 @@ impl Template {
     /// Whether the result depends on more of a message than its topic.
     pub fn reads_message(&self) -> bool {
         self.fields().any(TemplateField::reads_message)
+    }
+
+    /// Whether different topics of these `filters` have different results, because the template leaves out no level
+    /// in which they can differ.
+    pub fn tells_apart(&self, filters: &[&TopicFilter]) -> bool {
+        let ranges = self.fields().filter_map(|field| match field {
+            TemplateField::Levels { from, to } => Some(*from..to.unwrap_or(usize::MAX)),
+            _ => None,
+        });
+        let ranges: Vec<_> = ranges.collect();
+        let depths = filters.iter().map(|filter| filter.levels().count());
+        let ends = ranges.iter().map(|it| it.end).filter(|it| *it < usize::MAX);
+        let deepest = depths.chain(ends).max().unwrap_or_default();
+        let mut left_out =
+            (0..=deepest).filter(|level| !ranges.iter().any(|it| it.contains(level)));
+        left_out.all(|level| {
+            let values = filters.iter().map(|filter| {
+                let is_below_hash = filter.levels().take(level).any(|it| it == "#");
+                filter.levels().nth(level).or(is_below_hash.then_some("#"))
+            });
+            let values: BTreeSet<_> = values.collect();
+            values.len() == 1 && !matches!(values.first(), Some(Some("+" | "#")))
+        })
     }
 
     /// The names of the headers that the template reads.

@@ -516,3 +516,29 @@ fn topics_are_within_a_filter_that_matches_all_of_them() {
     let made = template.shape(&all, &name("s"), &name("r")).unwrap();
     assert!(made.is_within(&TopicFilter::parse("east/#").unwrap()));
 }
+
+#[test]
+fn a_template_tells_topics_apart_if_it_keeps_each_level_that_can_differ() {
+    for (template, filters, is_apart) in [
+        ("a/{topic}", "# x/+", true),
+        ("{topic[1..]}", "a/# a/b/+", true),
+        ("{topic[1..]}", "a/# b/#", false),
+        ("{topic[1..]}", "+/x", false),
+        ("{topic[1]}/{topic[3..]}", "a/+/b/#", true),
+        ("{topic[1]}", "a/+", true),
+        ("{topic[1]}", "a/#", false),
+        ("{topic[..5]}", "a/#", false),
+        ("door", "a/door", true),
+        ("door", "a/door b/door", false),
+        ("door", "a a/door", false),
+        ("{.device}", "a/+", false),
+    ] {
+        let all: Vec<_> = filters
+            .split(' ')
+            .map(|it| TopicFilter::parse(it).unwrap())
+            .collect();
+        let all: Vec<_> = all.iter().collect();
+        let found = Template::parse_topic(template).unwrap().tells_apart(&all);
+        assert_eq!(found, is_apart, "{template} for {filters}");
+    }
+}

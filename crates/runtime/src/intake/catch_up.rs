@@ -58,7 +58,7 @@ impl Intake {
         for route in self.router.routes().routes().filter(|it| it.catches_up()) {
             filters.extend(filters_of(route));
             let all = route.keys().zip(&route.bindings);
-            let receivers = all.filter(|(_, it)| !it.retired && route.replays_to(it));
+            let receivers = all.filter(|(_, it)| !it.retired && route.mirrors_to(it));
             bindings.extend(receivers.map(|(key, _)| key));
         }
         if bindings.is_empty() {

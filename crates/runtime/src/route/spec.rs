@@ -257,6 +257,15 @@ impl RouteSpec {
         self.bindings.iter().any(|binding| self.replays_to(binding))
     }
 
+    /// Whether each retained message of the source is also the newest message of its topic at `binding`. Otherwise
+    /// a fetch could put an older message there.
+    pub fn mirrors_to(&self, binding: &BindingSpec) -> bool {
+        let filters: Vec<_> = self.subscriptions.iter().map(|it| &it.filter).collect();
+        self.replays_to(binding)
+            && binding.retain != RetainPolicy::Always
+            && binding.topic.tells_apart(&filters)
+    }
+
     /// Whether the route fetches the retained messages that have changed while its source was not connected. A
     /// route of QoS 2 does not, because a fetch after a crash could repeat a message.
     pub fn catches_up(&self) -> bool {
@@ -265,7 +274,7 @@ impl RouteSpec {
             .iter()
             .any(|it| it.qos == QoS::ExactlyOnce);
         self.retained_replays == ReplayPolicy::Auto
-            && self.takes_replays()
+            && self.bindings.iter().any(|binding| self.mirrors_to(binding))
             && !is_exactly_once
             && !self.is_shared()
             && !self.is_two_way()

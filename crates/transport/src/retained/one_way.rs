@@ -92,8 +92,9 @@ impl OneWayTopics {
         }
         let key = RetainedKey::in_session(self.records.session, &message.topic);
         let audiences = self.audiences.matching(&message.topic);
-        if audiences.is_empty() {
-            // The record from an earlier configuration would be wrong if the topic catches up again.
+        // An equal message may renew the expiry, so it is a change.
+        if audiences.is_empty() || message.properties.message_expiry.is_some() {
+            // An earlier record would be wrong for the next message that catches up.
             self.forget(key);
             return OneWayDecision::Forward(None);
         }

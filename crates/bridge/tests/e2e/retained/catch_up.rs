@@ -1,9 +1,9 @@
 //! One-way routes catch up on the retained messages that have changed in a gap.
 
-use bridge_testkit::{CutMode, Mosquitto, Proxy, RawPublish};
+use bridge_testkit::{CutMode, Mosquitto, Proxy, RawProperty, RawPublish, wait_for};
 
 use super::{mqtt, retain, start_bridge, until_same_values};
-use crate::fixture::{Bridge, eventually, publish, take_down};
+use crate::fixture::{Bridge, TIMEOUT, eventually, publish, take_down, values};
 
 const ALL: &str =
     "all: { from: { session: plant, topics: ['v/#'] }, bindings: { out: { session: cloud } } }";
@@ -82,4 +82,55 @@ async fn i44_an_ephemeral_source_forwards_no_unchanged_state_after_a_reconnect()
     line.cut(CutMode::Reset);
     until_fetched(&source, 2).await;
     has_delivered(&bridge, &source, 30).await;
+}
+
+#[tokio::test]
+async fn i44_a_state_whose_expiry_is_renewed_in_a_gap_is_forwarded() {
+    let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+    let online = |seconds| {
+        let state = RawPublish::new("v/0", "online").qos(0).retained();
+        state.with(RawProperty::MessageExpiry(seconds))
+    };
+    publish(source.port(), [online(100)]).await;
+    let sessions = [
+        mqtt("plant", &source.url(), ""),
+        mqtt("cloud", &cloud.url(), ""),
+    ];
+    let mut bridge = start_bridge(&sessions, &[ALL]).await;
+    bridge.drained(1).await;
+    bridge.stop().await;
+    publish(source.port(), [online(3_600)]).await;
+    bridge.start_again().await;
+    bridge.delivers("all", 1).await;
+}
+
+#[tokio::test]
+async fn i44_no_fetch_after_a_gap_replaces_a_newer_message_that_the_source_does_not_retain_there() {
+    for (binding, newer) in [
+        ("topic: v/0", RawPublish::new("v/1", "newer").retained()),
+        ("retain: always", RawPublish::new("v/0", "newer")),
+    ] {
+        let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+        let sessions = [
+            mqtt("plant", &source.url(), ""),
+            mqtt("cloud", &cloud.url(), ""),
+        ];
+        let route = format!(
+            "all: {{ from: {{ session: plant, topics: ['v/#'] }}, bindings: {{ \
+             out: {{ session: cloud, {binding} }}, copy: {{ session: cloud, topic: 'copy/{{topic}}' }} }} }}"
+        );
+        let mut bridge = start_bridge(&sessions, &[&route]).await;
+        until_fetched(&source, 1).await;
+        bridge.stop().await;
+        change_with_qos_0(&source, 1, "older").await;
+        publish(source.port(), [newer]).await;
+        bridge.start_again().await;
+        let state = async |topic| values(cloud.port()).await.remove(topic);
+        wait_for("the other binding has caught up", TIMEOUT, async || {
+            state("copy/v/0").await
+        })
+        .await;
+        bridge.stop().await;
+        assert_eq!(state("v/0").await.unwrap(), "newer", "{binding}");
+    }
 }

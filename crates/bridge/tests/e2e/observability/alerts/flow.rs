@@ -179,7 +179,7 @@ async fn too_many_retained_topics(views: &Views) {
     let (journal, _) =
         Journal::open(&env.installation.data_dir(), JournalOptions::default()).unwrap();
     let (records, at) = (journal.records().unwrap(), Timestamp::from_millis(1));
-    for topic in 0..MemoryBudget::new(0).retained_records() {
+    for topic in records.usage().records..MemoryBudget::new(0).retained_records() {
         records.note(RetainedKey { session: 1, topic }, at, at);
     }
     drop(journal);
