@@ -17,7 +17,7 @@ protocols:
 - "V5"
 - "V311"
 receive_maximum: 256
-seed: 6309345615
+seed: 6309345630
 segment_bytes: 1048576
 shared: true
 source_limit: 100000

@@ -16,7 +16,7 @@ protocols:
 - "V311"
 - "V5"
 receive_maximum: 100
-seed: 812931679
+seed: 812931680
 segment_bytes: 65536
 shared: true
 source_limit: 100000

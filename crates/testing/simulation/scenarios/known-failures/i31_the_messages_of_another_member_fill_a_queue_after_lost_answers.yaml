@@ -20,7 +20,7 @@ protocols:
 - "V5"
 - "V311"
 receive_maximum: 10
-seed: 6928105437
+seed: 6928105441
 segment_bytes: 1048576
 shared: true
 source_limit: 100000
