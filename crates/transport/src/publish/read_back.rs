@@ -45,6 +45,8 @@ struct ReadBackState {
     /// The broker of the latest connection.
     broker: String,
     access: ReadAccess,
+    /// The broker has sent a reply after the answer to a later ping.
+    replies_late: bool,
     /// The topics of the latest request.
     topics: ReadPayloads,
     /// How often the session still tries to end the subscriptions of that request.
@@ -227,21 +229,30 @@ impl ReadBack {
                 return None;
             }
         }
-        let all_read = async {
+        self.await_replies(line).await;
+        Some(self.state.lock().topics.clone())
+    }
+
+    /// Waits until all replies have come that the broker has. A loss is not recorded meanwhile, and nothing is
+    /// published. So this waits for late ones only if the broker may send such.
+    async fn await_replies(&self, line: &SharedClient) {
+        let all_read = async || {
             while self.state.lock().topics.values().any(Option::is_none) {
                 self.read.notified().await;
             }
         };
-        let no_more = async {
-            line.ping_round_trip().await;
-            sleep(LATE_MESSAGES).await;
-        };
         tokio::select! {
             biased;
-            () = all_read => {}
-            () = no_more => {}
+            () = all_read() => return,
+            () = line.ping_round_trip() => {}
         }
-        Some(self.state.lock().topics.clone())
+        let is_prompt = {
+            let state = self.state.lock();
+            state.access == ReadAccess::Granted && !state.replies_late
+        };
+        if !is_prompt && timeout(LATE_MESSAGES, all_read()).await.is_ok() {
+            self.state.lock().replies_late = true;
+        }
     }
 }
 
