@@ -144,7 +144,8 @@ async fn slow_catch_up(views: &Views) {
     let states = (0..1_000).map(|n| RawPublish::new(format!("v/{n}"), "1").retained());
     publish(source.port(), states).await;
     let config = with_admin(TestConfig::between(line.url(), cloud.url())).topics(&["v/#"]);
-    let mut bridge = Bridge::start(&config).await;
+    let builder = Bridge::builder(&config).replace("qos: 2", "qos: 1");
+    let mut bridge = builder.start().await;
     bridge.drained(1_000).await;
     bridge.stop().await;
     line.bandwidth(Some(24_000));
