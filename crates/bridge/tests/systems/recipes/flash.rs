@@ -5,8 +5,8 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use bridge_system_tests::recipe::TIMEOUT;
 use bridge_system_tests::recipe::catalog::{DeviceMeasurement, recipes};
-use bridge_system_tests::recipe::site::RecipeSite;
-use bridge_testkit::{BridgeProcess, Mosquitto, RawClient, RawPublish, wait_for};
+use bridge_system_tests::recipe::site::{RecipeSite, Server};
+use bridge_testkit::{BridgeProcess, ClientOptions, Mosquitto, RawClient, RawPublish, wait_for};
 use futures_util::future::join_all;
 use tokio::time::MissedTickBehavior;
 
@@ -47,6 +47,15 @@ impl RunningRecipe {
     async fn start(name: &str, text: &str) -> Self {
         let broker = || Mosquitto::builder().stock().max_queued_messages(1_000_000);
         let site = RecipeSite::start(PROGRAM, (name, text), broker, false).await;
+        if let ("metered-plant", [cloud]) = (name, &site.others[..])
+            && let Server::Mosquitto(cloud) = &cloud.server
+        {
+            // Bundles wait at the bridge until somebody has subscribed to them.
+            let unpacker = ClientOptions::new("unpacker").resumed(Duration::from_hours(1));
+            let mut unpacker = unpacker.connect(cloud.port()).await.unwrap();
+            unpacker.subscribe(&[("bundles/#", 1)]).await.unwrap();
+            unpacker.disconnect().await.unwrap();
+        }
         let publisher = RawClient::connect(site.source_port(), "devices").await;
         Self {
             name: name.to_owned(),
