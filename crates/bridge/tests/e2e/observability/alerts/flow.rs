@@ -159,10 +159,7 @@ async fn slow_catch_up(views: &Views) {
     views
         .show(&bridge, Type::RetainedIncomplete, "does not fetch")
         .await;
-    wait_for("the resync succeeds", TIMEOUT, async || {
-        (bridge.ask("resync all").await.code == 0).then_some(())
-    })
-    .await;
+    assert!(command(&bridge, &["resync", "all"]).await.is_some());
     views.end(&bridge, Type::RetainedIncomplete).await;
 }
 
