@@ -1,8 +1,3 @@
-# I44: one/t/11 has the state None, but the source has Some(16)
-# I44: one/t/21 has the state None, but the source has Some(69)
-# I44: one/t/23 has the state None, but the source has Some(71)
-# I44: one/t/24 has the state None, but the source has Some(19)
-# I44: one/t/4 has the state None, but the source has Some(81)
 bindings:
 - {"host":"west","max_dead_letters":10000,"max_deferred":3,"max_entries":10000,"max_in_flight":50,"name":"one","on_expired":"drop","on_full":"backpressure","own_session":false,"qos":null,"route":"route"}
 ephemeral: false

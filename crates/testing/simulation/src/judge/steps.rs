@@ -30,6 +30,14 @@ pub async fn judge_steps(plan: &Plan, bridges: &[Bridge], around: &Surroundings)
     let came_in_order = |n: &u64| acknowledged.contains_key(n) && !lost.contains_key(n);
     // A message that was lost or sent twice may reach the steps out of its order, and then stands for a later one.
     let is_irregular = |n: &u64| lost.contains_key(n) || sent.get(n).is_some_and(|at| at.len() > 1);
+    let mut anywhere = Places::default();
+    for binding in &plan.bindings {
+        for bridge in bridges {
+            anywhere.add(places(bridge, around, binding).await);
+        }
+    }
+    let is_dead =
+        |n: u64| anywhere.dead.contains_key(&n) || anywhere.dead.contains_key(&(n + PARTS[0]));
     for binding in &plan.bindings {
         let mut find = |excuse, promise, what: &str, numbers: &[u64]| {
             let seen = format!("binding {}: {what}: {}", binding.name, few(numbers));
@@ -64,9 +72,17 @@ pub async fn judge_steps(plan: &Plan, bridges: &[Bridge], around: &Surroundings)
                         excuse => find(excuse, "I07", "a change is lost", &run.numbers),
                     }
                 }
-                let repeats = run.numbers[1..].iter();
-                let repeats = repeats.filter(|n| Some(**n) != run.first_retained);
-                repeated.extend(repeats.filter(|n| has(**n) || has(**n + PARTS[0])));
+                let mut latest = run.numbers[0];
+                for &n in &run.numbers[1..] {
+                    if !(has(n) || has(n + PARTS[0])) {
+                        continue;
+                    }
+                    // A message is no repeat of a dead letter (I44).
+                    if Some(n) != run.first_retained && !is_dead(latest) {
+                        repeated.push(n);
+                    }
+                    latest = n;
+                }
             }
         }
         let excuse = excuse_for_drops(plan, missing.len(), dropped);
