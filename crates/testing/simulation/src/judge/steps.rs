@@ -1,6 +1,6 @@
 //! Checks a world with steps: no change is lost, and nothing arrives that the steps should stop.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bridge_core::Reason;
 use bridge_testkit::{BindingLedger, Exception};
@@ -15,8 +15,8 @@ use crate::surroundings::Surroundings;
 struct ValueRun {
     value: u8,
     numbers: Vec<u64>,
-    /// The first retained message is no repeat of those before it.
-    first_retained: Option<u64>,
+    /// A retained message is no repeat of one without the retain flag.
+    retained: BTreeSet<u64>,
 }
 
 /// Checks all bindings when the world has become quiet.
@@ -30,14 +30,7 @@ pub async fn judge_steps(plan: &Plan, bridges: &[Bridge], around: &Surroundings)
     let came_in_order = |n: &u64| acknowledged.contains_key(n) && !lost.contains_key(n);
     // A message that was lost or sent twice may reach the steps out of its order, and then stands for a later one.
     let is_irregular = |n: &u64| lost.contains_key(n) || sent.get(n).is_some_and(|at| at.len() > 1);
-    let mut anywhere = Places::default();
-    for binding in &plan.bindings {
-        for bridge in bridges {
-            anywhere.add(places(bridge, around, binding).await);
-        }
-    }
-    let is_dead =
-        |n: u64| anywhere.dead.contains_key(&n) || anywhere.dead.contains_key(&(n + PARTS[0]));
+    let (undelivered, all_dropped) = undelivered(plan, bridges, around).await;
     for binding in &plan.bindings {
         let mut find = |excuse, promise, what: &str, numbers: &[u64]| {
             let seen = format!("binding {}: {what}: {}", binding.name, few(numbers));
@@ -77,8 +70,8 @@ pub async fn judge_steps(plan: &Plan, bridges: &[Bridge], around: &Surroundings)
                     if !(has(n) || has(n + PARTS[0])) {
                         continue;
                     }
-                    // A message is no repeat of a dead letter (I44).
-                    if Some(n) != run.first_retained && !is_dead(latest) {
+                    let adds_flag = run.retained.contains(&n) && !run.retained.contains(&latest);
+                    if !adds_flag && !undelivered.contains(&latest) {
                         repeated.push(n);
                     }
                     latest = n;
@@ -100,7 +93,7 @@ pub async fn judge_steps(plan: &Plan, bridges: &[Bridge], around: &Surroundings)
             .filter(|one| forgets(&one.trouble))
             .count();
         let resent: usize = sent.values().map(|at| at.len() - 1).sum();
-        let allowed = losses * runs.len() + 2 * (resent + lost.len());
+        let allowed = losses * runs.len() + 2 * (resent + lost.len()) + all_dropped;
         let excuse = (repeated.len() <= allowed).then_some(Exception::DuplicateAfterSteps);
         find(excuse, "I24", "on_change has passed repeats", &repeated);
         let is_stopped =
@@ -174,18 +167,45 @@ fn runs_by_topic(plan: &Plan) -> BTreeMap<&str, Vec<ValueRun>> {
             continue;
         };
         let runs = all.entry(publish.topic.as_str()).or_default();
-        let first_retained = publish.retain.then_some(number);
+        let retained = publish.retain.then_some(number);
         match runs.last_mut().filter(|run| run.value == value) {
             Some(run) => {
                 run.numbers.push(number);
-                run.first_retained = run.first_retained.or(first_retained);
+                run.retained.extend(retained);
             }
             None => runs.push(ValueRun {
                 value,
                 numbers: vec![number],
-                first_retained,
+                retained: retained.into_iter().collect(),
             }),
         }
     }
     all
+}
+
+/// The messages that a broker has refused or that are dead letters, and how many a policy has dropped. The next
+/// equal message passes `on_change` after each of them (I44).
+async fn undelivered(
+    plan: &Plan,
+    bridges: &[Bridge],
+    around: &Surroundings,
+) -> (BTreeSet<u64>, usize) {
+    let (mut numbers, mut dropped) = (Vec::new(), 0);
+    for binding in &plan.bindings {
+        for bridge in bridges {
+            numbers.extend(places(bridge, around, binding).await.dead.into_keys());
+            dropped += bridge.dropped(binding.name);
+        }
+    }
+    for broker in around.brokers.values() {
+        broker.with_record(|record| {
+            let refused = record.arrivals.iter().filter(|it| it.refusal.is_some());
+            numbers.extend(refused.filter_map(|it| it.number));
+        });
+    }
+    let originals = PARTS.iter().chain(&[0]).flat_map(|part| {
+        let numbers = numbers.iter();
+        numbers.filter_map(move |number| number.checked_sub(*part))
+    });
+    (originals.collect(), usize::try_from(dropped).unwrap())
 }
