@@ -47,7 +47,10 @@ impl FlowJudge<'_> {
         let mut spare = missed.filter(|(number, _)| self.first.contains_key(number));
         let (margin, mut explained) = (self.loss_margin(), BTreeMap::<String, usize>::new());
         for (number, sent) in due.filter(|(number, _)| !self.first.contains_key(number)) {
-            if let Some(at) = self.transfer(number).and_then(|it| it.acknowledged) {
+            // The bridge also acknowledges a replay that it skips, of a message that the source has dropped.
+            let may_be_skipped = self.flow.skips_replays && sent.retain && is_missed(number);
+            let acknowledged = self.transfer(number).and_then(|it| it.acknowledged);
+            if let Some(at) = acknowledged.filter(|_| !may_be_skipped) {
                 let message = self.describe(number);
                 let example = format_args!("{message}, acknowledged by the bridge at {at:.1?}");
                 judgement.record(Anomaly::Lost, None, example);
