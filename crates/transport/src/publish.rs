@@ -13,7 +13,7 @@ mod packet;
 pub(crate) mod pool;
 mod publish_handle;
 mod read_back;
-pub(crate) mod state_loss;
+mod state_loss;
 mod turns;
 
 use std::future::pending;
@@ -36,6 +36,7 @@ use crate::connection::{MessageHandler, SharedClient};
 use crate::drop_counter::DropCounter;
 use crate::link::LinkWatch;
 use crate::retained::echoes::{SessionRecords, TwoWayTopics};
+use crate::retained::recent_writes::ReadBackResult;
 use crate::role::{ConnectionRole, WriterGuard};
 use crate::session::lifecycle::{SessionLifecycle, log_protocol};
 use crate::session::task::SessionTask;
@@ -46,7 +47,7 @@ use crate::{Protocol, SessionConfig, SessionKind, SessionStats};
 use dependent::DependentRole;
 use publish_handle::{PublishHandle, reply_unavailable};
 use read_back::ReadBack;
-use state_loss::{ReadBackResult, StateLossDetector};
+use state_loss::StateLossDetector;
 
 /// How many seconds a broker keeps an ephemeral session that publishes, so that QoS 2 exchanges can be
 /// finished.

@@ -11,11 +11,10 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
-use super::state_loss::ReadBackResult;
 use crate::SessionConfig;
 use crate::connection::{MAX_FILTERS_PER_REQUEST, SharedClient};
 use crate::retained::echoes::SessionRecords;
-use crate::retained::recent_writes::{RecentWrites, RetainedWrite};
+use crate::retained::recent_writes::{ReadBackResult, RecentWrites, RetainedWrite};
 
 /// How long a new connection waits for the messages, before it publishes.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);

@@ -6,18 +6,7 @@
 
 use std::time::Duration;
 
-/// What the retained messages at a broker have shown, at the beginning of a connection.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ReadBackResult {
-    Kept,
-    /// The broker has them, but an earlier save may have had them too.
-    Unproven,
-    Lost,
-    /// The broker has some of them. The oldest other one was sent at this time.
-    LostSince(Duration),
-    /// The session could not read them.
-    Unknown,
-}
+use crate::retained::recent_writes::ReadBackResult;
 
 /// What is known about the brokers of a session. All instants are times of the same monotonic clock.
 #[derive(Debug)]

@@ -9,8 +9,6 @@ use std::time::Duration;
 
 use bridge_core::{Message, QoS, Topic, digest_of};
 
-use crate::publish::state_loss::ReadBackResult;
-
 /// So many messages are read back.
 const MAX_WRITES: usize = 32;
 /// Beside the newest message, only so many bytes are read back, because nothing is published meanwhile.
@@ -42,6 +40,19 @@ pub(crate) struct ReadPlan {
     pub(crate) writes: Vec<RetainedWrite>,
     /// The number of the latest write that is not read.
     unread: Option<u64>,
+}
+
+/// What the retained messages at a broker have shown, at the beginning of a connection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ReadBackResult {
+    Kept,
+    /// The broker has them, but an earlier save may have had them too.
+    Unproven,
+    Lost,
+    /// The broker has some of them. The oldest other one was sent at this time.
+    LostSince(Duration),
+    /// The session could not read them.
+    Unknown,
 }
 
 /// A retained message that changes its topic.
