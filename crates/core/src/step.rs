@@ -70,6 +70,12 @@ pub trait Step: Send + Sync + fmt::Debug {
         false
     }
 
+    /// Whether it holds messages back in its durable state, to send them later: see [`DurableState::encode_message`].
+    /// The deletion of a retained message deletes the keys that a message of its topic has saved last.
+    fn holds_messages(&self) -> bool {
+        false
+    }
+
     /// Whether the step puts the time of arrival of `input` into its output. Then a resend has to repair that
     /// output if the clock of the bridge turns out to be wrong. An alarm says no, because a resend would raise it again.
     fn outputs_arrival(&self, input: &StepInput<'_>) -> bool {
@@ -279,6 +285,19 @@ pub trait DurableState {
     /// Sends a new message through the later steps. It has QoS 1, no headers, and the topic of the
     /// message; for a timer, that is the last message that has saved the key.
     fn emit(&mut self, id: MessageId, payload: Payload, basis: Option<ResultBasis>);
+
+    /// The present message with `payload`, as bytes that the step can save. They have its QoS, its retain flag, its
+    /// properties and its times. `None` unless the step [holds messages](Step::holds_messages), and for a timer.
+    fn encode_message(&self, payload: &Payload) -> Option<Vec<u8>> {
+        let _ = payload;
+        None
+    }
+
+    /// Sends a message from [`Self::encode_message`] through the later steps, with the topic that [`Self::emit`]
+    /// uses. No later message of the source can overtake it.
+    fn release_message(&mut self, encoded: &[u8]) {
+        let _ = encoded;
+    }
 }
 
 /// Which readings a result depends on. A resend sends it only if the archive has all of them.
@@ -488,6 +507,17 @@ impl StepId {
             position,
             kind,
         }
+    }
+
+    /// Names the state of a step, wherever the step is in its list. The position is 1 if the step
+    /// [holds messages](Step::holds_messages), and otherwise 0.
+    pub fn of_state(of_binding: bool, holds_messages: bool, name: &str) -> Self {
+        Self::new(of_binding, holds_messages.into(), name)
+    }
+
+    /// For an id from [`Self::of_state`]: whether the step holds messages.
+    pub const fn holds_messages(self) -> bool {
+        self.position == 1
     }
 
     /// Whether the step is in the list of a binding.

@@ -310,7 +310,7 @@ pub struct OriginalRef {
     /// The reading's own time, if a step has named it.
     pub time: Option<EventTime>,
     /// Set if a step has emitted the message, so that it has no single original; `id` is then the id of
-    /// that result. It names the state of the step and has the position 0, so it outlasts an edit.
+    /// that result. It [names the state](StepId::of_state) of the step, so it outlasts an edit.
     pub emitted_by: Option<StepId>,
 }
 
@@ -440,10 +440,11 @@ impl StoredMessage {
         self.original.as_ref()?.time
     }
 
-    /// When the message was received, redriven or emitted. The id of an emitted result is older.
+    /// When the message was received, redriven or emitted. The id of an emitted result is older. A message that a
+    /// step has held back keeps its time `received`, and has the time of its release in its id.
     pub fn arrived(&self) -> Timestamp {
         match (self.emitted_by(), self.cause) {
-            (Some(_), None) => self.received,
+            (Some(step), None) if !step.holds_messages() => self.received,
             _ => self.id.created_at(),
         }
     }

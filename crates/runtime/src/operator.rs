@@ -227,7 +227,8 @@ impl RuntimeHandle {
         }
     }
 
-    /// Whether the messages of the binding with this queue go through a step with a durable state.
+    /// Whether the messages of the binding with this queue go through a step whose durable state depends on all
+    /// earlier messages.
     pub fn has_durable_steps(&self, queue: &BindingKey) -> bool {
         self.topology
             .current()
@@ -235,7 +236,9 @@ impl RuntimeHandle {
             .any(|(route, binding, _)| {
                 let mut steps = route.steps_of(binding);
                 binding.queue_key == *queue
-                    && steps.any(|it| it.step.durability() != Durability::Volatile)
+                    && steps.any(|it| {
+                        it.step.durability() != Durability::Volatile && !it.step.holds_messages()
+                    })
             })
     }
 

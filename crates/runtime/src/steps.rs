@@ -26,7 +26,7 @@ use tracing::error;
 
 use self::device_faults::DeviceFaults;
 pub(crate) use self::durable::RouteState;
-use self::durable::{Emission, StateTransaction};
+use self::durable::{Emission, HeldMessage, StateTransaction};
 pub(crate) use self::durable::{EmittedResult, MAX_WRITE_WAIT};
 pub(crate) use self::state::{PendingMessage, StateAccess, StepMemory};
 pub use self::trial::{ResendTrial, StepFailure, StepResult, StepTrial};
@@ -450,6 +450,7 @@ impl<'a> StepPass<'a> {
             return self.unchanged.clone();
         };
         if let Some(run) = self.clear(route, binding) {
+            self.discard_held(route, steps.index);
             return run;
         }
         self.state.set_bypass(!uses_state);
@@ -532,7 +533,14 @@ impl<'a> StepPass<'a> {
                     .or_else(|| times.next());
                 let recognises = is_lookup || (time.is_some() && durability == Durability::Results);
                 let digest = recognises.then(|| digest(self.stored, time));
-                StateTransaction::new(state, step, &self.stored.message.topic).of_message(digest)
+                let mut transaction =
+                    StateTransaction::new(state, step, &self.stored.message.topic)
+                        .of_message(digest);
+                if spec.step.holds_messages() {
+                    transaction
+                        .offer_message(HeldMessage::new(self.stored, run.payloads.len() > 1));
+                }
+                transaction
             });
             let mut counts = StepCounts::new(spec.id);
             let applied = run.apply(
@@ -572,11 +580,10 @@ impl<'a> StepPass<'a> {
         let committed = self.state.transaction.take().map(StateTransaction::commit);
         let ((is_changed, results), stored) = (committed.unwrap_or_default(), self.stored);
         // A redelivery waits for the write of the state even if it changes nothing. The changes of
-        // its first delivery may not be on disk yet.
-        if (is_changed || self.arrival != StepArrivalKind::First)
-            && !self.changed.iter().any(|known| Arc::ptr_eq(known, state))
-        {
-            self.changed.push(state.clone());
+        // its first delivery may not be on disk yet. And a crash must not bring back a held message
+        // after a newer one was acknowledged.
+        if is_changed || self.arrival != StepArrivalKind::First || step.spec.step.holds_messages() {
+            self.wait_for_write(state);
         }
         let origin = (
             &stored.session,
@@ -588,6 +595,31 @@ impl<'a> StepPass<'a> {
                 .into_iter()
                 .map(|result| route.result(state, step, result, origin)),
         );
+    }
+
+    fn wait_for_write(&mut self, state: &Arc<RouteState>) {
+        if !self.changed.iter().any(|known| Arc::ptr_eq(known, state)) {
+            self.changed.push(state.clone());
+        }
+    }
+
+    /// The message deletes the retained message of its topic, so no older one may follow it to the binding with
+    /// this index (I44).
+    fn discard_held(&mut self, route: &RouteSteps, binding: usize) {
+        let Some(state) = &route.state else { return };
+        // Such a deletion is older than the held messages.
+        if self.arrival == StepArrivalKind::Redriven || self.stored.emitted_by().is_some() {
+            return;
+        }
+        for step in &route.durable {
+            if step.spec.step.holds_messages() && step.binding.is_none_or(|it| it == binding) {
+                state
+                    .table
+                    .lock()
+                    .delete_topic(&step.name, &self.stored.message.topic);
+                self.wait_for_write(state);
+            }
+        }
     }
 
     /// Handles an empty retained message, which deletes the retained message of its topic; returns

@@ -1,4 +1,5 @@
 //! Steps in the running program.
 
 mod faults;
+mod sample;
 mod stateful;

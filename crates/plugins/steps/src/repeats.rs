@@ -1,4 +1,4 @@
-//! The steps that pass one message of a key in a span of time: `sample` and `dedupe`.
+//! The step `dedupe`, which passes one copy of a message in a span of time.
 
 use std::time::Duration;
 
@@ -13,16 +13,6 @@ use crate::key::StateKey;
 /// The key for the retained message of a topic begins with this byte, with which no [`StateKey`] begins.
 const RETAINED_PREFIX: u8 = 0xfe;
 
-/// Passes at most one message of each key in an interval.
-#[derive(Debug, Clone, Deserialize, JsonSchema)]
-pub struct SampleSettings {
-    /// After a message has passed, those with its key are dropped for this time.
-    #[schemars(transform = duration("1ms", "365d"))]
-    pub every: Duration,
-    /// A jq expression for what is sampled on its own, such as `.device`. The default is the topic.
-    pub key: Option<Expression>,
-}
-
 /// Drops further copies of a message.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 pub struct DedupeSettings {
@@ -34,41 +24,11 @@ pub struct DedupeSettings {
     pub within: Duration,
 }
 
-/// The step `sample`: passes at most one message of each key in an interval.
-#[derive(Debug)]
-pub struct Sampler {
-    key: StateKey,
-    every: Duration,
-}
-
 /// Drops further copies of a message, but no retained message that changes its topic (I44).
 #[derive(Debug)]
 pub struct Dedupe {
     id: StateKey,
     within: Duration,
-}
-
-// === impl Sampler ===
-
-impl Sampler {
-    /// # Errors
-    /// `key` does not compile.
-    pub fn new(settings: SampleSettings) -> Result<Self, InvalidStep> {
-        Ok(Self {
-            key: StateKey::new("key", settings.key)?,
-            every: settings.every,
-        })
-    }
-}
-
-impl Step for Sampler {
-    fn apply(
-        &self,
-        input: &StepInput<'_>,
-        state: &mut dyn StepState,
-    ) -> Result<StepOutput, StepError> {
-        Ok(pass_first(&self.key.of(input)?, self.every, state))
-    }
 }
 
 // === impl Dedupe ===

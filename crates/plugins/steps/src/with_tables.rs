@@ -89,6 +89,10 @@ impl Step for StepWithTables {
         self.step.revises_results()
     }
 
+    fn holds_messages(&self) -> bool {
+        self.step.holds_messages()
+    }
+
     fn outputs_arrival(&self, input: &StepInput<'_>) -> bool {
         self.step.outputs_arrival(input)
     }

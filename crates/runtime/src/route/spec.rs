@@ -127,11 +127,20 @@ impl RouteSpec {
             for (index, spec) in
                 durable.filter(|(_, it)| it.step.durability() != Durability::Volatile)
             {
-                let (kind, name) = (spec.id.kind(), spec.step.state_name());
+                let kind = spec.id.kind();
+                let holds_messages = spec.step.holds_messages();
+                let mut name = spec.step.state_name().to_owned();
+                if holds_messages {
+                    // Such a step has no `id`, so its order tells it from an equal one.
+                    let is_equal =
+                        |it: &&StepSpec| it.id.kind() == kind && it.step.state_name() == name;
+                    let earlier = steps.iter().take(index).filter(is_equal).count();
+                    name.push_str(&"\0".repeat(earlier));
+                }
                 let digest = blake3::hash(name.as_bytes()).to_hex();
                 let digest = digest.get(..8).filter(|_| !name.is_empty());
                 let kind = digest.map_or(kind.to_owned(), |digest| format!("{kind:.11}-{digest}"));
-                let stable_id = StepId::new(binding.is_some(), 0, &kind);
+                let stable_id = StepId::of_state(binding.is_some(), holds_messages, &kind);
                 let owner = binding.map(|(_, it)| QueueId::binding_of(&it.queue_key).to_string());
                 all.push(DurableStep {
                     spec: spec.clone(),

@@ -1,6 +1,7 @@
 //! The state that the steps of one route keep across restarts. For the design see
 //! `docs/dev/design-steps.md#durable-state`.
 
+mod held;
 mod result;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,6 +18,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tracing::warn;
 
+pub(super) use self::held::HeldMessage;
 pub(super) use self::result::Emission;
 pub(crate) use self::result::EmittedResult;
 use super::table::{DurableTable, SavedValue, TableKey};
@@ -110,6 +112,8 @@ pub(super) struct StateTransaction {
     topic: Topic,
     /// The digest of the message, if the step should recognise it when it comes again.
     digest: Option<u64>,
+    /// The message, if the step may hold it back.
+    message: Option<HeldMessage>,
     /// Each key with its value and its timer; `None` if it is deleted.
     changes: BTreeMap<TableKey, Option<(SavedValue, Option<Duration>)>>,
     /// How many more bytes the changes may take.
@@ -304,6 +308,7 @@ impl RouteState {
 
     /// Keeps a result in the table. [`Self::take_unsent`] returns it when the changes so far are on disk. Otherwise
     /// a power cut could take back a revision that a destination has, or an alarm that nobody would ever clear (I38).
+    /// A released message does not wait, because a newer one of its key could overtake it meanwhile (I44).
     pub(crate) fn postpone(&self, result: &EmittedResult, now: Duration) {
         let mut results = self.results.lock();
         let key: TableKey = [RESULT, &results.next_number.to_be_bytes(), POSTPONED]
@@ -311,12 +316,16 @@ impl RouteState {
             .into();
         results.next_number += 1;
         self.table.lock().set(key.clone(), result.to_saved(), None);
+        self.changed.notify_one();
+        if result.is_released() {
+            results.unsent.insert(key);
+            return;
+        }
         if result.is_urgent {
             results.urgent.insert(key.clone(), now);
             self.urgent.notify_one();
         }
         results.postponed.push(key);
-        self.changed.notify_one();
     }
 
     /// Whether an urgent result has yet to go to its bindings.
@@ -420,6 +429,7 @@ impl StateTransaction {
             step: step.name.clone(),
             topic: topic.clone(),
             digest: None,
+            message: None,
             changes: BTreeMap::new(),
             room: (left / 4 * quarters).saturating_sub(own),
             is_needed,
@@ -431,6 +441,11 @@ impl StateTransaction {
     pub(super) const fn of_message(mut self, digest: Option<u64>) -> Self {
         self.digest = digest;
         self
+    }
+
+    /// Lets the step hold this message back.
+    pub(super) fn offer_message(&mut self, message: HeldMessage) {
+        self.message = Some(message);
     }
 
     /// Removes the memory limit. This is for timers, which have no message that could become a dead
@@ -527,6 +542,16 @@ impl DurableState for StateTransaction {
     }
 
     fn emit(&mut self, id: MessageId, payload: Payload, basis: Option<ResultBasis>) {
-        self.emitted.push((id, payload, basis));
+        self.emitted.push(Emission::Result(id, payload, basis));
+    }
+
+    fn encode_message(&self, payload: &Payload) -> Option<Vec<u8>> {
+        Some(self.message.as_ref()?.with_payload(payload).encode())
+    }
+
+    fn release_message(&mut self, encoded: &[u8]) {
+        if let Some(held) = HeldMessage::decode(encoded, &self.topic) {
+            self.emitted.push(Emission::Released(Box::new(held)));
+        }
     }
 }

@@ -205,6 +205,17 @@ impl DurableTable {
         keys.len()
     }
 
+    /// Deletes the keys of a step that a message of `topic` has saved last.
+    pub(super) fn delete_topic(&mut self, step: &[u8], topic: &Topic) {
+        let own = self
+            .iter()
+            .filter(|(key, saved)| saved.topic == *topic && key.starts_with(step));
+        let keys: Vec<_> = own.map(|(key, _)| key.clone()).collect();
+        for key in &keys {
+            self.delete(key);
+        }
+    }
+
     // === the messages that a step has seen ===
 
     pub(super) fn has_seen(&self, step: &[u8], digest: u64) -> bool {

@@ -223,7 +223,7 @@ fn a_backlog_is_sampled_by_the_times_of_its_readings() {
     gives(
         "time: ., sample: { every: 1s }",
         &readings.iter().map(String::as_str).collect::<Vec<_>>(),
-        &["{}"; 15],
+        &[&["{}"; 15][..], &["'1767000014600'"]].concat(),
     );
 }
 

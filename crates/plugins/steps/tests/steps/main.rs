@@ -7,5 +7,6 @@ mod expressions;
 mod hostile;
 mod jq;
 mod meters;
+mod sample;
 mod state;
 mod tables;

@@ -8,7 +8,8 @@ use bridge_core::{
     StepId, StoredMessage, Timestamp, Topic,
 };
 
-use super::RouteState;
+use super::{HeldMessage, RouteState};
+use crate::steps::renew_idempotency_key;
 use crate::steps::table::SavedValue;
 
 pub(crate) struct EmittedResult {
@@ -24,24 +25,35 @@ pub(crate) struct EmittedResult {
 }
 
 /// What a step has emitted.
-pub(in crate::steps) type Emission = (MessageId, Payload, Option<ResultBasis>);
+pub(in crate::steps) enum Emission {
+    /// A new message.
+    Result(MessageId, Payload, Option<ResultBasis>),
+    /// A message that the step has held back.
+    Released(Box<HeldMessage>),
+}
 
 impl EmittedResult {
     pub(in crate::steps) fn new(
         (state, queue, step): (&Arc<RouteState>, Option<BindingKey>, StepId),
-        (id, payload, basis): Emission,
+        emission: Emission,
         (session, topic, now): (&Name, &Topic, Timestamp),
     ) -> Self {
-        let mut message = Message::new(topic.clone(), payload.bytes().clone());
-        message.qos = QoS::AtLeastOnce;
-        let original = OriginalRef {
-            time: payload.time,
-            emitted_by: Some(step),
-            ..OriginalRef::of(id)
-        };
-        let stored = StoredMessage {
-            original: Some(Arc::new(original)),
-            ..StoredMessage::new(id, session.clone(), now, message)
+        let (stored, basis) = match emission {
+            Emission::Result(id, payload, basis) => {
+                let mut message = Message::new(topic.clone(), payload.bytes().clone());
+                message.qos = QoS::AtLeastOnce;
+                let stored = StoredMessage::new(id, session.clone(), now, message);
+                (emitted_by(step, stored, payload.time), basis)
+            }
+            Emission::Released(held) => {
+                let id = MessageId::new(now, rand::random()).with_clock_period(held.clock_period);
+                let mut stored =
+                    StoredMessage::new(id, session.clone(), held.received, held.message);
+                if held.is_part {
+                    renew_idempotency_key(&mut stored);
+                }
+                (emitted_by(step, stored, held.own_time), None)
+            }
         };
         Self {
             stored: Arc::new(stored),
@@ -52,8 +64,14 @@ impl EmittedResult {
         }
     }
 
+    /// Whether it is a message that a step has held back.
+    pub(super) fn is_released(&self) -> bool {
+        self.stored.emitted_by().is_some_and(StepId::holds_messages)
+    }
+
     /// The value has the id, the time of emission, the millisecond of the own time plus one, the step, the queue
     /// and the payload. If the own time has further nanoseconds, they follow the name of the step and a space.
+    /// A released message has its whole [`HeldMessage`] in place of the payload.
     pub(super) fn to_saved(&self) -> SavedValue {
         let Self { stored, queue, .. } = self;
         let mut value = stored.id.to_bytes().to_vec();
@@ -69,7 +87,11 @@ impl EmittedResult {
         ] {
             put_short(&mut value, name.unwrap_or_default().as_bytes());
         }
-        value.extend_from_slice(&stored.message.payload);
+        if self.is_released() {
+            value.extend(HeldMessage::new(stored, false).encode());
+        } else {
+            value.extend_from_slice(&stored.message.payload);
+        }
         SavedValue {
             value: value.into_boxed_slice().into(),
             topic: stored.message.topic.clone(),
@@ -95,12 +117,29 @@ impl EmittedResult {
         let (step, queue) = (name()?, name()?.parse().ok());
         let (step, nanos) = step.split_once(' ').unwrap_or((step, "0"));
         let (step, nanos) = (StepId::parse(step)?, nanos.parse().ok()?);
-        let mut payload = Payload::new(Bytes::copy_from_slice(from.rest()));
-        payload.time = time.map(|it| EventTime::from_parts(it, nanos));
-        Some(Self::new(
-            (state, queue, step),
-            (id, payload, None),
-            (session, &saved.topic, now),
-        ))
+        let message = if step.holds_messages() {
+            HeldMessage::decode(from.rest(), &saved.topic)?.message
+        } else {
+            Message::new(saved.topic.clone(), Bytes::copy_from_slice(from.rest()))
+        };
+        let stored = StoredMessage::new(id, session.clone(), now, message);
+        let time = time.map(|it| EventTime::from_parts(it, nanos));
+        Some(Self {
+            stored: Arc::new(emitted_by(step, stored, time)),
+            state: state.clone(),
+            queue,
+            basis: None,
+            is_urgent: false,
+        })
     }
+}
+
+/// Marks `stored` as a result of `step`, with this own time.
+fn emitted_by(step: StepId, mut stored: StoredMessage, time: Option<EventTime>) -> StoredMessage {
+    stored.original = Some(Arc::new(OriginalRef {
+        time,
+        emitted_by: Some(step),
+        ..OriginalRef::of(stored.id)
+    }));
+    stored
 }

@@ -26,9 +26,9 @@ fn check_list(route: &RouteSpec, earlier: &[StepSpec], steps: &[StepSpec], owner
                 "with `$share`, each replica sees only some messages of a key, so `on_change` can take a change for a repeat, and drop it",
                 "use `session_mode: exclusive` in place of `$share`; or set `heartbeat`, so that a repeat passes after that time",
             );
-        } else if step.id.kind() == "sample" && before.any(passes_no_repeat) {
+        } else if drops_last_message(step) && before.any(passes_no_repeat) {
             place.must_choose(
-                "behind `on_change`, `sample` can drop the only message that reports a change",
+                "this route cannot hold a message back, so behind `on_change`, `sample` can drop the only message that reports a change",
                 "put `sample` before `on_change`, or set `heartbeat` in `on_change`",
             );
         }
@@ -37,4 +37,9 @@ fn check_list(route: &RouteSpec, earlier: &[StepSpec], steps: &[StepSpec], owner
 
 fn passes_no_repeat(step: &StepSpec) -> bool {
     step.id.kind() == "on_change" && step.settings.get("heartbeat").is_none_or(Value::is_null)
+}
+
+/// Whether this is a `sample` that gets no durable state.
+fn drops_last_message(step: &StepSpec) -> bool {
+    step.id.kind() == "sample" && !step.step.holds_messages()
 }

@@ -139,18 +139,21 @@ fn on_change_without_a_heartbeat_is_refused_in_a_group() {
 }
 
 #[test]
-fn sample_is_refused_behind_an_on_change_without_a_heartbeat() {
+fn a_sample_without_durable_state_is_refused_behind_an_on_change_without_a_heartbeat() {
     let (sample, on_change) = ("sample: { every: 1s }", "on_change: {}");
-    for (first, second, is_refused) in [
-        (on_change, sample, true),
-        ("on_change: { heartbeat: 1m }", sample, false),
-        (sample, on_change, false),
+    let qos_2 = "from: { session: from, topics: [t], qos: 2 }";
+    for (from, first, second, is_refused) in [
+        (qos_2, on_change, sample, true),
+        (qos_2, "on_change: { heartbeat: 1m }", sample, false),
+        (qos_2, sample, on_change, false),
+        (COMMANDS, on_change, sample, false),
+        (COMMANDS, sample, sample, false),
     ] {
         for (of_route, of_binding) in [
             (format!("[{first}, {second}]"), String::new()),
             (format!("[{first}]"), format!("steps: [{second}]")),
         ] {
-            let route = format!("{COMMANDS}, steps: {of_route}");
+            let route = format!("{from}, steps: {of_route}");
             let (_, text) = checked("", "", &route, &of_binding);
             assert_eq!(text.contains("error: "), is_refused, "{text}");
             assert_eq!(
