@@ -267,11 +267,6 @@ pub(crate) fn wanted(config: &Config, name: &Name) -> DesiredSubscriptions {
             .flat_map(|route| route.keys())
             .collect(),
         partners: partners(config, name),
-        always_retained: (routes.iter().copied().chain(draining()))
-            .filter(|route| route.retains_always())
-            .flat_map(|route| &route.subscriptions)
-            .map(|it| it.filter.clone())
-            .collect(),
         keeps_others: draining().any(|route| !route.retired),
         retired: draining()
             .flat_map(|route| &route.subscriptions)

@@ -22,8 +22,6 @@ pub struct DesiredSubscriptions {
     pub always_replayed: BTreeSet<TopicFilter>,
     /// The one-way filters whose changed retained messages are fetched after each gap.
     pub catching_up: BTreeSet<TopicFilter>,
-    /// The filters of the routes with a binding that retains every message.
-    pub always_retained: BTreeSet<TopicFilter>,
     /// The filters of two-way routes whose order this broker decides. They have no No Local: the
     /// session recognises its own messages.
     pub ordered: BTreeSet<TopicFilter>,

@@ -8,8 +8,7 @@ use std::num::NonZeroU32;
 use std::ops::Range;
 use std::time::Duration;
 
-use bridge_core::bundle::is_bundle;
-use bridge_core::{FilterTrie, Message, QoS, ReasonCode, Subscription, TopicFilter};
+use bridge_core::{Message, QoS, ReasonCode, Subscription};
 use foldhash::quality::RandomState;
 
 use self::stored::StoredExchanges;
@@ -56,8 +55,6 @@ pub struct Client<C> {
     /// Claims on the answers to SUBSCRIBE and UNSUBSCRIBE, by packet id.
     subscribe_requests: BTreeMap<u16, C>,
     inbound: InboundState,
-    /// See [`Client::treat_as_retained`].
-    always_retained: FilterTrie<()>,
     /// Packet ids of received QoS 2 messages that were acknowledged with PUBREC and for which the
     /// broker has not sent PUBREL yet.
     /// Each has the [`InboundState::connection_start`] of its latest PUBREC.
@@ -172,7 +169,6 @@ impl<C> Client<C> {
             connected_at: Duration::ZERO,
             subscribe_requests: BTreeMap::new(),
             inbound: InboundState::new(receive_maximum),
-            always_retained: FilterTrie::default(),
             releasing: HashMap::new(),
             digests: RandomState::default(),
             keep_alive: KeepAlive::new(0, Duration::ZERO),
@@ -189,12 +185,6 @@ impl<C> Client<C> {
     pub const fn with_timeouts(mut self, timeouts: Timeouts) -> Self {
         self.timeouts = timeouts;
         self
-    }
-
-    /// Names the filters whose messages the receiver retains, also if they lack the retain flag. If one of QoS 1
-    /// is handed out a second time, the later ones of its topic are too, so that the newest one is the last (I08).
-    pub fn treat_as_retained<'a>(&mut self, filters: impl IntoIterator<Item = &'a TopicFilter>) {
-        self.always_retained = filters.into_iter().map(|filter| (filter, ())).collect();
     }
 
     /// Begins a connection with its CONNECT. `follows` says that the broker is the same as on the
@@ -753,21 +743,18 @@ impl<C> Client<C> {
         if qos == QoS::AtMostOnce {
             return ClientEvent::Message(publish, None);
         }
-        let is_retained = |message: &&Message| {
-            let may_be_retained = || {
-                is_bundle(&message.payload)
-                    || !self.always_retained.matching(&message.topic).is_empty()
-            };
-            // Without the flag, another binding of the topic may have promised exactly once (I39).
-            message.retain || (qos == QoS::AtLeastOnce && may_be_retained())
+        let topic = match &publish.content {
+            // With QoS 2 and without the retain flag, exactly once matters more than the order (I39).
+            Ok(message) if dup && (qos == QoS::AtLeastOnce || message.retain) => {
+                Some(self.digests.hash_one(&message.topic))
+            }
+            _ => None,
         };
-        let repeated = publish.content.as_ref().ok().filter(|_| dup);
-        let retained = (repeated.filter(is_retained)).map(|it| self.digests.hash_one(&it.topic));
         let mut was_answered = false;
         if qos == QoS::ExactlyOnce
             && let Some(last) = self.releasing.remove(&packet_id)
         {
-            if dup && !self.inbound.is_overtaken(retained, last) {
+            if dup && !self.inbound.is_overtaken(topic, last) {
                 // The broker has not read our PUBREC.
                 (self.releasing).insert(packet_id, self.inbound.connection_start());
                 self.acknowledge(AckKind::PubRec, packet_id, ReasonCode::SUCCESS, now);
@@ -784,12 +771,12 @@ impl<C> Client<C> {
             qos,
             dup,
             content,
-            retained,
+            topic,
             was_answered,
         };
         match self.inbound.arrived(incoming) {
             ArrivalKind::New(ticket) => {
-                self.stored.arrived(&publish, retained);
+                self.stored.arrived(&publish, topic);
                 ClientEvent::Message(publish, Some(ticket))
             }
             ArrivalKind::Duplicate => {

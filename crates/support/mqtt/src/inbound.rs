@@ -25,11 +25,10 @@
 //! packet ids in turn, a new message cannot have this id as long as more other ids come first than
 //! can be in flight. The message is only recognised if both conditions hold.
 //!
-//! A message that is not recognised is handed out again. Then all later retained messages of its
-//! topic must be handed out again too: otherwise the destination would keep the older message as
-//! the retained message of the topic. With QoS 1, the same holds for the messages that the receiver
-//! retains without the flag, and for bundles, which can contain retained messages.
-//! Other messages do not follow, because one repeat would then cause thousands of duplicates.
+//! A message that is not recognised is handed out again. Then the later repeats of its topic are
+//! handed out too, if they have QoS 1 or are retained. Otherwise the destination would end with the
+//! older message, as its retained message or in a table of latest values (I44). The price is
+//! duplicates: if a broker repeats thousands of messages of a few topics, all of them can follow.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -52,9 +51,9 @@ pub(crate) struct InboundPublish {
     pub(crate) dup: bool,
     /// A digest of the parts that make two messages equal.
     pub(crate) content: u64,
-    /// A digest of the topic, if the message has `dup` and may end as a retained message: it has the retain flag,
-    /// or it has QoS 1 and is a bundle or [treated as retained](crate::Client::treat_as_retained).
-    pub(crate) retained: Option<u64>,
+    /// A digest of the topic, if the message has `dup` and has to keep its place in that topic: it has QoS 1 or
+    /// the retain flag.
+    pub(crate) topic: Option<u64>,
     /// It is the repeat of a QoS 2 message whose PUBREC was sent. Such a message is no longer tracked here.
     pub(crate) was_answered: bool,
 }
@@ -132,7 +131,7 @@ pub(crate) struct InboundState {
     catching_up: bool,
     /// The number with which the latest repeated message first arrived.
     latest: u64,
-    /// The topics of the retained messages that were handed out again, each with the `connection_start`
+    /// The topics of the messages that were handed out again, each with the `connection_start`
     /// of that time. They outlast a connection that ends before the broker has repeated everything.
     repeated: HashMap<u64, u64>,
     ids: PacketIdTracker,
@@ -255,7 +254,7 @@ impl InboundState {
             qos,
             dup,
             content,
-            retained,
+            topic,
             was_answered,
         } = incoming;
         let number = self.next();
@@ -269,7 +268,7 @@ impl InboundState {
             } else {
                 let same = dup && known.content == content;
                 let recognised = same
-                    && !self.is_overtaken(retained, known.last)
+                    && !self.is_overtaken(topic, known.last)
                     && self.is_duplicate(packet_id, known);
                 self.awaited = self.awaited.saturating_sub(usize::from(open));
                 if recognised {
@@ -290,7 +289,9 @@ impl InboundState {
             }
         }
         // Also if we have forgotten the message: after two restarts, Mosquitto repeats released ones.
-        if let Some(topic) = retained.filter(|_| self.repeated.len() < MAX_REPEATS) {
+        if let Some(topic) = topic
+            && self.repeated.len() < MAX_REPEATS
+        {
             self.repeated.insert(topic, self.connection_start);
         }
         self.catching_up &= known_before;
@@ -386,10 +387,10 @@ impl InboundState {
         self.front..self.next()
     }
 
-    /// Whether a retained message has to be handed out again, because an older one of its topic was.
+    /// Whether a repeat has to be handed out again, because an older one of its topic was.
     /// `last` is the number of its latest arrival, or the `connection_start` of that arrival.
-    pub(crate) fn is_overtaken(&self, retained: Option<u64>, last: u64) -> bool {
-        let start = retained.and_then(|topic| self.repeated.get(&topic));
+    pub(crate) fn is_overtaken(&self, topic: Option<u64>, last: u64) -> bool {
+        let start = topic.and_then(|topic| self.repeated.get(&topic));
         start.is_some_and(|&start| start > last || start == self.connection_start)
     }
 

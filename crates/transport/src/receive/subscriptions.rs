@@ -83,7 +83,6 @@ impl SubscriberShell {
     ) -> Self {
         one_way.set_wanted(&wanted);
         writer.two_way().set_wanted(&wanted);
-        (writer.line).with_client(|client, _| client.treat_as_retained(&wanted.always_retained));
         let machine = Machine {
             subscriber: SubscriberMachine::new(Arc::clone(&writer.config), resubscribe, &wanted),
             action: None,
@@ -118,8 +117,6 @@ impl SubscriberShell {
     }
 
     pub(super) fn set_wanted(&self, wanted: DesiredSubscriptions) {
-        let line = &self.writer.line;
-        line.with_client(|client, _| client.treat_as_retained(&wanted.always_retained));
         self.wanted.send_if_modified(|current| {
             let changed = **current != wanted;
             if changed {

@@ -42,6 +42,12 @@ pub(crate) async fn expect_newer_message_last(
 }
 
 #[tokio::test]
+async fn i44_a_topic_without_retained_messages_ends_with_the_newer_of_two_repeated_ones() {
+    let start = async |config: TestConfig| Bridge::start(&config).await;
+    expect_newer_message_last(start, identity).await;
+}
+
+#[tokio::test]
 async fn i08_a_binding_that_retains_every_message_ends_with_the_newer_of_two_repeated_ones() {
     let start = async |config: TestConfig| Bridge::start(&config.binding("retain: always")).await;
     expect_newer_message_last(start, identity).await;

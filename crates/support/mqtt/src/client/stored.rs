@@ -35,7 +35,7 @@ pub(super) struct StoredExchanges {
     has_new_message: bool,
     /// The same for QoS 1 or 2. So the broker has repeated everything.
     has_caught_up: bool,
-    /// Digests of the topics of the retained messages that the bindings get a second time. They outlast a
+    /// Digests of the topics of the messages that the bindings get a second time. They outlast a
     /// connection that ends before the broker has repeated everything.
     repeated_topics: HashSet<u64>,
     /// The ping behind the PUBREL packets for the unknown ids.
@@ -74,8 +74,8 @@ impl StoredExchanges {
         self.sent.iter().for_each(SessionExchanges::interrupt);
     }
 
-    /// Records a message that is handed out. `retained` is that of [`InboundPublish`](crate::inbound::InboundPublish).
-    pub(super) fn arrived(&mut self, publish: &Publish, retained: Option<u64>) {
+    /// Records a message that is handed out. `topic` is that of [`InboundPublish`](crate::inbound::InboundPublish).
+    pub(super) fn arrived(&mut self, publish: &Publish, topic: Option<u64>) {
         let (Some(records), Ok(message)) = (&self.received, &publish.content) else {
             return;
         };
@@ -85,13 +85,15 @@ impl StoredExchanges {
             if !publish.dup && !std::mem::replace(&mut self.has_new_message, true) {
                 records.forget_inherited();
             }
-            // If an older retained message comes a second time, this one has to follow it (I08).
-            let is_overtaken = retained.is_some_and(|it| self.repeated_topics.contains(&it));
+            // If an older message comes a second time, a retained one has to follow it (I08).
+            let is_overtaken = topic.is_some_and(|it| self.repeated_topics.contains(&it));
             let may_repeat = publish.dup && !is_overtaken;
             let is_repeat = records.arrived(publish.packet_id, message, may_repeat);
             may_come_twice &= !is_repeat && records.has_gap();
         }
-        (self.repeated_topics).extend(retained.filter(|_| may_come_twice));
+        if may_come_twice && let Some(topic) = topic {
+            self.repeated_topics.insert(topic);
+        }
     }
 
     /// The broker has sent a PUBREL. Returns whether the PUBCOMP waits for the store.

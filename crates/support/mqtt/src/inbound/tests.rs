@@ -36,7 +36,7 @@ impl InboundHarness {
             qos,
             dup,
             content,
-            retained: None,
+            topic: None,
             was_answered: false,
         });
         self.send();

@@ -285,10 +285,8 @@ fn i08_a_retained_message_that_comes_again_does_not_stay_the_last_one_of_its_top
 }
 
 /// Whether `newer` is handed out again after a cut, behind the repeat of the acknowledged message `older`.
-/// The receiver retains all messages of `state/#`.
 fn follows(older: codec::RawPublish, newer: codec::RawPublish) -> bool {
     let mut talk = ClientHarness::new(Protocol::V5);
-    talk.client.treat_as_retained([&"state/#".parse().unwrap()]);
     let ticket = talk.matches(older.clone());
     talk.settles(ticket);
     talk.matches(newer.clone());
@@ -298,31 +296,23 @@ fn follows(older: codec::RawPublish, newer: codec::RawPublish) -> bool {
 }
 
 #[test]
-fn i08_a_repeated_bundle_does_not_stay_the_last_one_of_its_topic() {
-    let bundle = |topic, qos, id| codec::RawPublish::new(topic, "MQB\u{1}").qos(qos).id(id);
-    assert!(follows(bundle("t", 1, 1), bundle("t", 1, 2)));
-    assert!(!follows(bundle("t", 1, 1), bundle("other", 1, 2)));
-    assert!(
-        !follows(bundle("t", 1, 1), bundle("t", 2, 2)),
-        "QoS 2 arrives once"
-    );
+fn i44_the_later_repeats_of_a_topic_follow_a_repeat_if_they_have_qos_1_or_are_retained() {
+    assert!(follows(publish(1, 1), publish(1, 2)));
+    assert!(follows(publish(1, 1), publish(2, 2).retained()));
+    assert!(follows(publish(1, 1).retained(), publish(1, 2)));
 }
 
+/// The client does not know that a binding writes both topics to one row.
 #[test]
-fn i08_a_repeated_message_that_the_receiver_retains_does_not_stay_the_last_one_of_its_topic() {
-    let state = |topic, qos, id| codec::RawPublish::new(topic, "on").qos(qos).id(id);
-    assert!(follows(state("state/a", 1, 1), state("state/a", 1, 2)));
-    assert!(!follows(state("state/a", 1, 1), state("state/b", 1, 2)));
-    assert!(
-        !follows(state("state/a", 1, 1), state("state/a", 2, 2)),
-        "QoS 2 arrives once"
-    );
+fn known_failure_a_repeated_message_follows_a_newer_one_of_another_topic() {
+    let state = |topic, id| codec::RawPublish::new(topic, "on").qos(1).id(id);
+    assert!(!follows(state("state/a", 1), state("state/b", 2)));
 }
 
-/// The client does not know that a binding updates a row with the message.
+/// The newer message has to arrive exactly once.
 #[test]
-fn known_failure_a_repeated_message_without_the_retain_flag_stays_the_last_one_of_its_topic() {
-    assert!(!follows(publish(1, 1), publish(1, 2)));
+fn known_failure_a_repeated_message_follows_a_newer_one_of_qos_2_without_the_retain_flag() {
+    assert!(!follows(publish(1, 1), publish(2, 2)));
 }
 
 /// A broker does not repeat a message of QoS 0, so nothing can follow the older message.

@@ -241,7 +241,7 @@ impl InboundSchedule {
             qos,
             dup,
             content,
-            retained: None,
+            topic: None,
             was_answered: false,
         });
         match arrival {
