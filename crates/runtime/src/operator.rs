@@ -66,6 +66,7 @@ impl RuntimeHandle {
         let topology = SharedTopology::default();
         let queues = Arc::new(BindingQueues {
             retained: (store.retained_store().records().cloned()).unwrap_or_default(),
+            offers: parking_lot::Mutex::default(),
             exchanges: store.exchanges().cloned().unwrap_or_default(),
             store,
             names: topology.names.clone(),

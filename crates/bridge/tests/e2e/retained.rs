@@ -8,6 +8,7 @@ mod redrive;
 pub(crate) mod repeats;
 mod replays;
 mod restore;
+mod two_routes;
 mod unavailable;
 
 use bridge_testkit::{BindingLedger, Installation, Mosquitto, RawPublish, TestConfig, wait_for};

@@ -3,6 +3,7 @@
 //! `docs/dev/design-changes.md#changes-are-declared`.
 
 mod names;
+mod newest;
 mod record;
 
 use std::borrow::Cow;
@@ -11,15 +12,17 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bridge_core::{
-    BindingKey, DeadLetterSelector, DeliveryStore, Exchanges, MemoryBudget, Move, MoveResult,
-    PutTarget, QueueId, QueueOwnership, ReadFrom, ReadLimit, Reason, RetainedKey, RetainedRecords,
-    RetainedStore, Seq, Store, StoreFuture, StoreUsage, StoredEntry, StoredMessage, Timestamp,
-    Topic, View,
+    BindingKey, Clock, DeadLetterSelector, DeliveryStore, Exchanges, MemoryBudget, Move,
+    MoveResult, PutTarget, QueueId, QueueOwnership, ReadFrom, ReadLimit, Reason, RetainedKey,
+    RetainedRecords, RetainedStore, Seq, Store, StoreFuture, StoreUsage, StoredEntry,
+    StoredMessage, Timestamp, Topic, View,
 };
 use futures_util::future::{join_all, try_join_all};
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 
 pub use self::names::QueueNames;
+pub(crate) use self::newest::RetainedOffers;
+use self::newest::{ArrivalOrder, RetainedOffer};
 pub use self::record::{QueueRecord, QueueRecorder};
 use crate::memory::RuntimeMemory;
 
@@ -34,6 +37,7 @@ pub(crate) struct BindingQueues {
     pub(crate) names: SharedNames,
     /// The records of the store, or records in memory if the store keeps none.
     pub(crate) retained: Arc<RetainedRecords>,
+    pub(crate) offers: Mutex<RetainedOffers>,
     /// The exchanges of the store, or none at all.
     pub(crate) exchanges: Arc<Exchanges>,
     pub(crate) memory: Arc<RuntimeMemory>,
@@ -101,26 +105,37 @@ impl BindingQueues {
         })
     }
 
-    /// Records a retained message that is offered for `queue` at the time `now`. Returns whether it has to
-    /// be sent without its retain flag. That is the case if the queue is retired, and another binding has
-    /// offered a newer retained message of the topic to the same session.
+    /// Records a retained message that `queue` offers to `topic`. Returns whether it has to be sent without its
+    /// retain flag, because another queue has offered a newer one to the same topic of the same session (I44).
     pub(crate) fn offer_value(
         &self,
-        queue: &BindingKey,
-        topic: &Topic,
-        received: Timestamp,
-        now: impl FnOnce() -> Timestamp,
+        (queue, topic): (&BindingKey, &Topic),
+        stored: &StoredMessage,
+        is_live: bool,
+        clock: &dyn Clock,
     ) -> bool {
-        let (names, session) = (self.names.current(), QueueId::session_of(queue));
-        if !(names.retired.iter()).any(|it| QueueId::session_of(it) == session) {
+        let is_shared = self.names.current().shares_destination.contains(queue);
+        // The other queue may have been removed since its offer.
+        if !is_shared && self.offers.lock().is_empty() {
             return false;
         }
         let key = RetainedKey::of_queue(queue, topic);
-        if names.retired.contains(queue) {
-            return self.retained.received(key) > Some(received);
+        let offer = RetainedOffer::new(queue, stored);
+        let order = ArrivalOrder {
+            records: &self.retained,
+            history: clock.history(),
+            now: clock.wall(),
+        };
+        let mut offers = self.offers.lock();
+        let is_overtaken = match offers.get(key) {
+            Some(latest) => order.is_overtaken_by(offer, latest),
+            // A message that has just arrived is newer than the records, even if the clocks of the replicas differ.
+            None => is_shared && !is_live && order.has_newer_record(key, offer),
+        };
+        if is_shared && !is_overtaken {
+            offers.note(key, offer, order);
         }
-        self.retained.note(key, received, now());
-        false
+        is_overtaken
     }
 
     fn any(&self, binding: &BindingKey, test: impl FnMut(&BindingKey) -> bool) -> bool {

@@ -391,8 +391,13 @@ impl<'a> BindingWorker<'a> {
                     false
                 }
             };
-            let (topic, now) = (&outgoing.message.topic, || self.binding.clock.wall());
-            let at_session = |received| store.offer_value(key, topic, received, now);
+            // Other destinations keep no message for a topic, so two bindings write to different places there.
+            let retains =
+                matches!(self.link, LinkState::Up { limits, .. } if limits.retain_available);
+            let place = (key, &outgoing.message.topic);
+            let at_session = |message: &StoredMessage, is_live| {
+                retains && store.offer_value(place, message, is_live, &*self.binding.clock)
+            };
             outgoing.message.retain = !lane.is_overtaken(handle, newer, at_session);
         }
         if let Some(has_newer) = lookup.filter(|_| outgoing.message.retain) {

@@ -1,11 +1,13 @@
 //! The broker's retained message of a topic is the newest one, in whatever order the answers arrive
 //! (I08).
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use bridge_core::{Sink, Source};
 use bridge_runtime::DeliveryMode;
-use bridge_runtime_fixture::{Fixture, Setup, SinkReply, wait_until};
+use bridge_runtime_fixture::{Fixture, Setup, SinkReply, name, wait_until};
 use tokio::time::sleep;
 
 /// Puts `count` retained messages of one topic into the queue.
@@ -178,4 +180,36 @@ async fn a_restore_follows_within_a_second_after_fetches_are_no_longer_interrupt
     source.interrupts_fetches.store(false, Ordering::SeqCst);
     sleep(Duration::from_secs(1)).await;
     assert_eq!(source.completed_fetches.load(Ordering::SeqCst), 1);
+}
+
+/// The route keeps its queue, and a second route to the same session takes the topic `state`.
+fn move_the_topic(fixture: &mut Fixture) {
+    let mut first = Setup::new(DeliveryMode::StoreAndForward).route();
+    let mut second = first.clone();
+    first.subscriptions[0].filter = "other".parse().unwrap();
+    second.name = name("second");
+    second.subscriptions[0].filter = "state".parse().unwrap();
+    second.bindings[0].queue_key = "second/b0@b0@test".parse().unwrap();
+    let sources = [(name("source"), fixture.source.clone() as Arc<dyn Source>)];
+    let sinks = [(name("b0"), fixture.sinks[0].clone() as Arc<dyn Sink>)];
+    let routes = vec![first, second];
+    fixture
+        .runtime
+        .change(routes, &sources.into(), sinks.into())
+        .unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn i44_an_older_message_of_another_route_does_not_replace_a_newer_one() {
+    let mut fixture = with_retained(1).await;
+    refuse_first(&fixture, 1, 0x87);
+    fixture.go_live().await;
+    fixture.waits(0, (0, 1, 0)).await;
+    move_the_topic(&mut fixture);
+    sleep(Duration::from_secs(1)).await;
+    retained(&fixture);
+    wait_until("the newer one", || fixture.sink().accepted() == [1]).await;
+    sleep(Duration::from_secs(200)).await;
+    assert_eq!(fixture.sink().accepted(), [1, 0]);
+    assert_eq!(value(&fixture), "1");
 }

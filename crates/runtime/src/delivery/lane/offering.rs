@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use bridge_core::{
-    DeliveryPath, LinkState, Message, Outgoing, QoS, Reason, Seq, StoredMessage, Timestamp, Topic,
+    DeliveryPath, LinkState, Message, Outgoing, QoS, Reason, Seq, StoredMessage, Topic,
 };
 use bridge_trail::DropPolicy;
 
@@ -549,12 +549,12 @@ impl Lane {
     /// Whether the destination already has a newer retained message than this one, which is about
     /// to be offered. That can happen if another replica has sent one, or if this message was
     /// redriven. This message then has to be sent without its retain flag. `in_store` asks the
-    /// store, and `at_session` asks the other bindings of the session.
+    /// store, and `at_session` asks the other bindings of the session, and is told whether the message is live.
     pub(crate) fn is_overtaken(
         &mut self,
         handle: EntryHandle,
         in_store: impl FnOnce(&Topic, &StoredMessage) -> bool,
-        at_session: impl FnOnce(Timestamp) -> bool,
+        at_session: impl FnOnce(&StoredMessage, bool) -> bool,
     ) -> bool {
         // Ask the store only about stored messages. A message that has just arrived is the newest
         // of its topic, even if the clocks of the replicas differ.
@@ -566,7 +566,7 @@ impl Lane {
                 || (entry.message.cause.is_some() && self.entries.has_newer_value(entry))
         });
         let overtaken = self.entries.update(handle, |entry| {
-            entry.retain.overtaken |= has_newer || at_session(entry.message.received);
+            entry.retain.overtaken |= has_newer || at_session(&entry.message, entry.is_live());
             entry.retain.overtaken
         });
         overtaken == Some(true)

@@ -21,14 +21,15 @@ pub struct QueueNames {
     parts: BTreeMap<BindingKey, Vec<BindingKey>>,
     /// The name of the route of each queue of step state.
     pub(super) states: BTreeMap<BindingKey, Name>,
-    /// The queues that get no new messages.
-    pub(super) retired: BTreeSet<BindingKey>,
+    /// The queues that write to the same place as another one: a session, or a topic for bundles at a session.
+    pub(super) shares_destination: BTreeSet<BindingKey>,
 }
 
 impl QueueNames {
     /// The names in `routes`, with the queues that operators have reassigned.
     pub fn new(routes: &[RouteSpec], record: &QueueRecord) -> Self {
         let mut names = Self::default();
+        let mut of_destination = BTreeMap::<_, Vec<&BindingKey>>::new();
         for route in routes {
             names
                 .states
@@ -38,11 +39,17 @@ impl QueueNames {
                 names.add_former_name(queue, queue);
                 names.queues.insert(key.clone(), queue.clone());
                 names.bindings.insert(queue.clone(), key);
-                if route.retired || spec.retired {
-                    names.retired.insert(queue.clone());
-                }
+                let bundle_topic = spec.bundling().map(|(topic, _)| topic.to_string());
+                of_destination
+                    .entry((&spec.sink, bundle_topic))
+                    .or_default()
+                    .push(queue);
             }
         }
+        let shared = of_destination
+            .into_values()
+            .filter(|queues| queues.len() > 1);
+        names.shares_destination = shared.flatten().cloned().collect();
         for (from, to) in record.reassigned() {
             if !names.bindings.contains_key(&from) {
                 names.add_former_name(&from, &to);
