@@ -245,11 +245,12 @@ sessions:
     protocol: 5
 
     # Only with `protocol: 3.1.1`: true tells the broker that this client is a bridge. Mosquitto then keeps the retain
-    # flag of the messages that it sends, and does not send the session its own messages. The default is true only for a
-    # session with two-way routes.
+    # flag of the messages that it sends, and does not send the session its own messages. The default is true for a
+    # session with two-way routes, and for a source whose routes only copy to brokers.
     # bridge_bit: false
 
-    # true: if a broker refuses the bridge bit, the session connects without it.
+    # true: if a broker refuses the bridge bit, the session connects without it. The default is true for a source
+    # that has the bit because its routes only copy.
     # bridge_bit_fallback: false
 
     # Required. The client id. If the session has two connections, the connection that reads has this one.
@@ -343,11 +344,10 @@ sessions:
     #   strip       it is sent without the retain flag, and counted
     on_retain_unavailable: refuse
 
-    # Whether the bridge sends all retained messages again when this destination seems to have lost them. The sign of such
+    # Whether the bridge sends retained messages again when this destination seems to have lost them. The sign of such
     # a loss is that the broker no longer has the session. Set false for a broker that keeps no session for a client
-    # that only publishes, such as RabbitMQ or ActiveMQ. On a two-way route, also set false for a broker that keeps its
-    # retained messages over a restart; see docs/src/retained.md. With false, the bridge also reads no retained message
-    # back, and has no default for `save_interval`.
+    # that only publishes, such as RabbitMQ or ActiveMQ. With false, the bridge also reads no retained message back, and
+    # has no default for `save_interval`.
     restore_retained: true
 
     # How often this destination saves its retained messages, for Mosquitto its autosave_interval. After a crash, such a

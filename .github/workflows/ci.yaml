@@ -41,5 +41,5 @@ jobs:
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v7
-      - run: cargo test --locked --lib -p bridge-core -p bridge-files -p bridge-mqtt -p bridge-queue -p bridge-runtime -p bridge-trail
+      - run: cargo test --locked --lib -p bridge-core -p bridge-files -p bridge-mqtt -p bridge-queue -p bridge-retained -p bridge-runtime -p bridge-trail
       - run: cargo run --locked -- demo

@@ -154,6 +154,14 @@ groups:
           summary: "{{ $labels.instance }} has more retained topics than its memory budget has room for"
           runbook: alerts.md#bridgeretainedrecordsfull
 
+      - alert: BridgeRetainedDiffers
+        expr: sum without (type, severity) (bridge_conditions{type="retained_differs"}) > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} connects brokers whose retained messages differ"
+          runbook: alerts.md#bridgeretaineddiffers
+
       - alert: BridgeMessagesDropped
         expr: >-
           bridge_dropped_total{policy!~"skipped|replaced"} > 0 unless (

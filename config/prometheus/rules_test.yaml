@@ -333,6 +333,20 @@ tests:
               summary: "a:9090 has more retained topics than its memory budget has room for"
               runbook: alerts.md#bridgeretainedrecordsfull
 
+  - name: BridgeRetainedDiffers
+    interval: 1m
+    input_series:
+      - { series: 'bridge_conditions{job="bridge", instance="a:9090", type="retained_differs", severity="warning"}', values: 0x5 1x20 }
+    alert_rule_test:
+      - { alertname: BridgeRetainedDiffers, eval_time: 15m }
+      - alertname: BridgeRetainedDiffers
+        eval_time: 23m
+        exp_alerts:
+          - exp_labels: { severity: ticket, job: bridge, instance: "a:9090" }
+            exp_annotations:
+              summary: "a:9090 connects brokers whose retained messages differ"
+              runbook: alerts.md#bridgeretaineddiffers
+
   - name: BridgeWrongClock
     interval: 1m
     input_series:

@@ -76,6 +76,7 @@ pub use plugin_settings::PluginSettings;
 pub use reason::{Reason, ReasonCode, Refusal};
 pub use receipt::{AckRun, Acknowledge, AcknowledgeMany, Receipt};
 pub use replicas::{PeerPage, PeerQueues, PeerReplica, Replicas};
+pub use retained::observer::{REPAIR_PROPERTY, TwoWayEvent, TwoWayObserver};
 pub use retained::record::{
     OfferState, OneWayState, RecordSequence, RetainedDigest, RetainedKey, RetainedOrigin,
     RetainedRecord, TwoWayState, digest_of, short_digest_of,

@@ -1,5 +1,6 @@
 //! Retained messages that a source sends because the bridge has subscribed: replays.
 
+pub(crate) mod observer;
 pub(crate) mod record;
 pub(crate) mod records;
 
@@ -19,15 +20,18 @@ pub struct RetainedReplay {
     pub qos: QoS,
     /// See [`RetainedRequest::written_since`].
     pub written_since: Option<Timestamp>,
+    /// Whether it may cross a two-way route. Only a comparison, a resync or `ordered_by` allows that (I44).
+    pub crosses: bool,
 }
 
 impl RetainedReplay {
-    /// A replay for these bindings, without `written_since`.
+    /// A replay for these bindings, without `written_since`, that crosses no two-way route.
     pub const fn new(bindings: Option<Arc<[BindingKey]>>, qos: QoS) -> Self {
         Self {
             bindings,
             qos,
             written_since: None,
+            crosses: false,
         }
     }
 }
@@ -55,8 +59,7 @@ pub enum FetchPurpose {
     Restore,
     /// An operator has asked for them.
     Resync,
-    /// An old backlog may have replaced them at a destination. On two-way topics, the source leaves out
-    /// those that the bridge itself has published there.
+    /// An old backlog may have replaced them at a destination.
     AfterBacklog,
     /// The source was not connected for a while. It sends only the messages of one-way topics that differ from those
     /// that the bindings have got, and only if it can tell them from new messages.
@@ -64,6 +67,9 @@ pub enum FetchPurpose {
     /// A destination may have lost the latest ones, although nothing shows that. Like [`Self::Restore`], but the source
     /// sends them only if it can tell them from new messages.
     Precaution,
+    /// The brokers of a two-way route are compared. The [observers](crate::TwoWayObserver) see each message, and
+    /// the bindings get those that have changed.
+    Compare,
 }
 
 impl FetchPurpose {

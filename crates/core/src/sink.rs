@@ -357,7 +357,7 @@ pub struct Envelope {
 }
 
 /// The headers that the bridge itself works with: its own, and those for duplicates and for traces.
-const ALWAYS_FORWARDED: [&str; 12] = [
+const ALWAYS_FORWARDED: [&str; 13] = [
     "bridge-dead-letter",
     "bridge-destination",
     "bridge-echo",
@@ -365,6 +365,7 @@ const ALWAYS_FORWARDED: [&str; 12] = [
     "bridge-message-id",
     "bridge-reason",
     "bridge-reason-string",
+    crate::REPAIR_PROPERTY,
     "bridge-topic",
     "bridge-via",
     "idempotency-key",

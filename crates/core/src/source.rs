@@ -2,11 +2,12 @@
 
 use std::collections::VecDeque;
 use std::fmt;
+use std::sync::Weak;
 use std::time::Duration;
 
 use crate::{
     BoxFuture, Message, Outage, QoS, ReadLimit, Receipt, ReconnectOutcome, RetainedError,
-    RetainedReplay, RetainedRequest, SourceExchange, Timestamp, Topic, TopicFilter,
+    RetainedReplay, RetainedRequest, SourceExchange, Timestamp, Topic, TopicFilter, TwoWayObserver,
 };
 
 /// A session that receives messages from a broker.
@@ -156,6 +157,15 @@ pub trait RetainedSource: Send + Sync {
         let _ = earlier;
         Box::pin(std::future::pending())
     }
+
+    /// Tells `observer` about the two-way topics, for as long as it exists.
+    fn observe(&self, observer: Weak<dyn TwoWayObserver>) {
+        drop(observer);
+    }
+
+    /// The last fetch of a [comparison](crate::FetchPurpose::Compare) has ended, and its repairs are sent. The source
+    /// may reconnect now, if these fetches have made that necessary.
+    fn end_comparison(&self) {}
 
     /// Whether a fetch has overflowed the server. The source does not catch up until a resync has succeeded.
     fn has_overflowed(&self) -> bool {

@@ -4,7 +4,6 @@
 mod bundles;
 mod catch_up;
 mod named_headers;
-mod retained_order;
 mod route_table;
 mod steps;
 mod timers;
@@ -20,6 +19,7 @@ use bridge_core::{
     MarkOwnedError, Message, MessageId, MessageIds, Name, ReadLimit, Source, SourceWindow,
     StepArrivalKind, StoredMessage, Subscription, Timestamp, Topic, TopicFilter, UnsettledMessages,
 };
+use bridge_retained::RetainedOrder;
 use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
 use parking_lot::{RwLock, RwLockReadGuard};
 use tokio::sync::futures::Notified;
@@ -29,7 +29,6 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::warn;
 
 use self::bundles::OpenBundle;
-use self::retained_order::RetainedOrder;
 use self::route_table::RouteTable;
 use self::steps::{StepArrival, StepDebt};
 use crate::RouteSpec;
@@ -597,7 +596,7 @@ impl Intake {
             stored.message.qos = replay.qos;
             // A retained message that returns to a broker without its data has not gone round in a loop.
             remove_marks(&mut stored.message.properties.user_properties);
-            if routes.keep_receivers(replay, &mut bindings) {
+            if routes.keep_receivers(replay, &stored.message.topic, &mut bindings) {
                 self.metrics.replays_skipped.inc();
             }
         }

@@ -22,6 +22,7 @@ mod status;
 mod steps;
 mod telemetry;
 mod topology;
+mod two_way;
 
 pub use bridge_trail::{
     ArchivedMessage, GapCause, MessageOutcome, PayloadDigest, TextSearch, Trail, TrailGap,
@@ -41,6 +42,7 @@ pub use route::spec::{
     QueueBounds, ReplacementKey, ReplayPolicy, RetainPolicy, RouteSpec, StepSpec, doubled_backlogs,
     is_state_queue,
 };
+pub use route::two_way::{leads_to_partner, two_way_filters};
 pub use runtime::{
     OfflineRuntime, Runtime, RuntimeFailure, RuntimeParts, RuntimeStartError, ShutdownReport,
     SubstituteIntake,

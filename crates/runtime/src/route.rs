@@ -6,3 +6,4 @@ pub(crate) mod mapping;
 pub(crate) mod response_topic;
 pub(crate) mod settings;
 pub(crate) mod spec;
+pub(crate) mod two_way;

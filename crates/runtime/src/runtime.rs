@@ -27,6 +27,7 @@ use crate::delivery::session::SinkSession;
 use crate::intake::IntakeStop;
 use crate::operator::RuntimeHandle;
 use crate::telemetry::metrics::RuntimeMetrics;
+use crate::two_way::BrokerPair;
 use crate::{Annotate, Retirements, RouteSpec, StatusReader};
 
 /// How long a stop waits until the store has written everything to disk.
@@ -108,6 +109,8 @@ pub struct Runtime {
     retirement: Option<DropGuard>,
     /// For each source and destination, the guard that ends its restorer.
     restorers: BTreeMap<(Name, Name), DropGuard>,
+    /// Each pair of brokers, with the guard that ends its comparisons.
+    comparers: Vec<(Arc<BrokerPair>, DropGuard)>,
     /// For each queue of step state, the guard that ends its writer.
     state_writers: BTreeMap<BindingKey, DropGuard>,
     intakes: JoinSet<Name>,
@@ -156,6 +159,7 @@ impl Runtime {
             intake_handles: BTreeMap::new(),
             retirement: None,
             restorers: BTreeMap::new(),
+            comparers: Vec::new(),
             state_writers: BTreeMap::new(),
             intakes: JoinSet::new(),
             workers: JoinSet::new(),

@@ -289,6 +289,7 @@ impl StatusReader {
         symptoms.extend(topology.unrouted.symptoms());
         symptoms.extend(restore::unrecognised_replays(&topology));
         symptoms.extend(restore::overflowed_fetches(&topology));
+        symptoms.extend(topology.pairs.iter().filter_map(|pair| pair.symptom()));
         let retained = self.store.retained.usage();
         symptoms.extend(restore::retained_records_full(retained, now.wall));
         symptoms.push(diagnosis::trail(self.trail.problem(), self.trail.lost()));
@@ -522,7 +523,14 @@ impl StatusReader {
         });
         self.metrics.set_unbound(unbound, now);
         self.metrics.set_step_state(self.store.memory.steps.keys());
+        let comparing: BTreeSet<_> = topology
+            .pairs
+            .iter()
+            .flat_map(|it| it.comparing())
+            .collect();
         for (session, (_, unsettled)) in &topology.sources {
+            self.metrics
+                .set_comparing(session, comparing.contains(session));
             let held =
                 u64::from(UNSETTLED_PARTS).saturating_sub(unsettled.available_permits() as u64);
             let bytes = (held * self.store.memory.unsettled()).div_ceil(UNSETTLED_PARTS.into());

@@ -11,6 +11,7 @@ use crate::delivery::binding::RunningBinding;
 use crate::delivery::queues::SharedNames;
 use crate::steps::RouteState;
 use crate::telemetry::unrouted::UnroutedMessages;
+use crate::two_way::BrokerPair;
 use crate::{BindingSpec, RouteSpec};
 
 /// The routes, sessions and bindings at one moment.
@@ -28,6 +29,8 @@ pub struct Topology {
     pub removed: Vec<Arc<RunningBinding>>,
     /// The routes that have durable steps, with their state.
     pub(crate) states: Vec<(RouteSpec, Arc<RouteState>)>,
+    /// The sessions with two-way routes between them.
+    pub(crate) pairs: Vec<Arc<BrokerPair>>,
     pub(crate) retirement: Arc<RetirementProgress>,
     /// The retained messages that routes with `moved_from` have got from their new sessions. No
     /// store keeps these records: they end with the last move.

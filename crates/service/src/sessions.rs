@@ -15,7 +15,9 @@ use bridge_core::{
     Clock, Exchanges, FilterTrie, Name, Permit, RetainedRecords, SessionExchanges, Sink, Source,
     StateStore, Subscription, TopicFilter,
 };
-use bridge_runtime::{EventHub, ReplayPolicy, RouteSpec, Runtime, subscriptions_of};
+use bridge_runtime::{
+    EventHub, ReplayPolicy, RouteSpec, Runtime, leads_to_partner, subscriptions_of, two_way_filters,
+};
 use bridge_transport_kit::{
     DesiredSubscriptions, Roles, SessionReader, SessionState, SessionUse, SessionWriter, Side,
     SkippedBy,
@@ -266,7 +268,7 @@ pub(crate) fn wanted(config: &Config, name: &Name) -> DesiredSubscriptions {
         ordered_bindings: (routes.iter().filter(|route| is_ordered_by_source(route)))
             .flat_map(|route| route.keys())
             .collect(),
-        partners: partners(config, name),
+        paired: paired_filters(config, name),
         keeps_others: draining().any(|route| !route.retired),
         retired: draining()
             .flat_map(|route| &route.subscriptions)
@@ -302,33 +304,14 @@ pub(crate) fn wanted(config: &Config, name: &Name) -> DesiredSubscriptions {
     desired
 }
 
-/// The [partners](DesiredSubscriptions::partners) of the session `name`. A retired binding counts only for
-/// the filters that no other one has.
-fn partners(config: &Config, name: &Name) -> BTreeSet<(TopicFilter, String)> {
-    let sends_here = |route: &&RouteSpec| route.bindings.iter().any(|it| it.sink == *name);
-    let senders = config.routes.iter().filter(sends_here);
-    let senders: BTreeSet<_> = senders.map(|route| &route.source).collect();
-    let (mut active, mut retired) = (BTreeSet::new(), Vec::new());
-    for route in config.routes.iter().filter(|route| route.source == *name) {
-        // The brokers may differ when `ordered_by` is added, so all retained messages have to cross then.
-        let order = if is_ordered_by_source(route) {
-            " ordered"
-        } else {
-            ""
-        };
-        for binding in (route.bindings.iter()).filter(|it| senders.contains(&it.sink)) {
-            let partner = format!("{} {}{order}", binding.sink_id(), binding.topic);
-            let two_way = route.subscriptions.iter().filter(|it| it.no_local);
-            let entries = two_way.map(|it| (it.filter.clone(), partner.clone()));
-            if route.retired || binding.retired {
-                retired.extend(entries);
-            } else {
-                active.extend(entries);
-            }
-        }
-    }
-    retired.retain(|(filter, _)| !active.iter().any(|(other, _)| other.covers(filter)));
-    active.into_iter().chain(retired).collect()
+/// See [`DesiredSubscriptions::paired`].
+fn paired_filters(config: &Config, name: &Name) -> BTreeSet<TopicFilter> {
+    let is_paired = |route: &&RouteSpec| {
+        let mut bindings = route.bindings.iter();
+        route.source == *name && bindings.any(|it| leads_to_partner(&config.routes, route, it))
+    };
+    let routes = config.routes.iter().filter(is_paired);
+    routes.flat_map(two_way_filters).cloned().collect()
 }
 
 fn is_ordered_by_source(route: &RouteSpec) -> bool {
@@ -401,8 +384,7 @@ routes:
         let references = References::default();
         let config =
             Registry::default().parse_for(text.to_owned().into(), Path::new("b.yaml"), &references);
-        let partners = wanted(&config.unwrap(), &Name::parse("cloud").unwrap()).partners;
-        let expected = ("a/#".parse().unwrap(), "plant {topic}".to_owned());
-        assert_eq!(Vec::from_iter(partners), [expected]);
+        let paired = wanted(&config.unwrap(), &Name::parse("cloud").unwrap()).paired;
+        assert_eq!(Vec::from_iter(paired), ["a/#".parse().unwrap()]);
     }
 }

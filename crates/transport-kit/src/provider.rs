@@ -89,6 +89,9 @@ pub struct SessionSection<'a> {
     pub published_qos: Option<QoS>,
     /// Whether routes in opposite directions need No Local at this session.
     pub two_way: bool,
+    /// Whether its routes only copy its retained messages, so that no binding minds a replay that looks like a new
+    /// message.
+    pub is_mirrored: bool,
 }
 
 /// What one route reads.

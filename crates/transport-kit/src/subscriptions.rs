@@ -13,9 +13,9 @@ pub struct DesiredSubscriptions {
     /// For each filter, the receivers of its messages, one line each. If a receiver is new, the
     /// reader subscribes again, so that the broker sends the retained messages once more.
     pub audiences: BTreeMap<String, String>,
-    /// The filters of the two-way routes, each with its *partner*: the id of the other session, and the topic
-    /// template for it. A retired route counts too, because its backlog still crosses.
-    pub partners: BTreeSet<(TopicFilter, String)>,
+    /// The filters that a two-way route brings to a broker which can write them too. A retired route counts, because
+    /// its backlog still crosses.
+    pub paired: BTreeSet<TopicFilter>,
     /// The filters with routes that skip the retained messages that a subscription causes.
     pub skipped: BTreeMap<TopicFilter, SkippedBy>,
     /// The filters whose retained messages are requested with each connection.
@@ -91,7 +91,7 @@ impl DesiredSubscriptions {
 
     /// Whether the session has a two-way route, which may be retired.
     pub fn has_two_way(&self) -> bool {
-        !self.partners.is_empty() || self.subscriptions.iter().any(|it| self.is_two_way(it))
+        !self.paired.is_empty() || self.subscriptions.iter().any(|it| self.is_two_way(it))
     }
 
     /// The topic filters.

@@ -13,7 +13,6 @@ mod packet;
 pub(crate) mod pool;
 mod publish_handle;
 mod read_back;
-mod state_loss;
 mod turns;
 
 use std::future::pending;
@@ -27,6 +26,7 @@ use bridge_core::{
     Quantity, ReconnectOutcome, SaveInterval, Sink, StateStore,
 };
 use bridge_mqtt::{AckTicket, ConnectionParams, Publish};
+use bridge_retained::{ReadBackResult, StateLossDetector};
 use parking_lot::{Mutex, MutexGuard};
 use std::task::Context;
 use tokio::sync::{Notify, OwnedSemaphorePermit};
@@ -36,7 +36,6 @@ use crate::connection::{MessageHandler, SharedClient};
 use crate::drop_counter::DropCounter;
 use crate::link::LinkWatch;
 use crate::retained::echoes::{SessionRecords, TwoWayTopics};
-use crate::retained::recent_writes::ReadBackResult;
 use crate::role::{ConnectionRole, WriterGuard};
 use crate::session::lifecycle::{SessionLifecycle, log_protocol};
 use crate::session::task::SessionTask;
@@ -47,7 +46,6 @@ use crate::{Protocol, SessionConfig, SessionKind, SessionStats};
 use dependent::DependentRole;
 use publish_handle::{PublishHandle, reply_unavailable};
 use read_back::ReadBack;
-use state_loss::StateLossDetector;
 
 /// How many seconds a broker keeps an ephemeral session that publishes, so that QoS 2 exchanges can be
 /// finished.

@@ -22,14 +22,14 @@ mod subscriptions;
 pub(crate) mod values;
 
 use std::collections::VecDeque;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bridge_core::{
     Backoff, BoxFuture, Clock, Delivery, DiscardedMessage, FlowControl, Outage, Permit, ReadLimit,
     ReconnectOutcome, RetainedError, RetainedKey, RetainedRequest, RetainedSource, Source,
-    SourceConnection, SourceState, SourceWindow, TopicFilter, UnsettledMessages,
+    SourceConnection, SourceState, SourceWindow, TopicFilter, TwoWayObserver, UnsettledMessages,
 };
 use bridge_transport_kit::{DesiredSubscriptions, SessionState};
 use tokio::sync::Notify;
@@ -59,6 +59,7 @@ use role::ReaderRole;
 use subscribe::known_filters::KnownFilters;
 pub(crate) use subscribe::status::unsupported_code;
 pub use subscribe::status::{DowngradedSubscription, RefusedSubscription};
+use subscriber::SubscriberEvent;
 use subscriptions::{BacklogProbe, SubscriberShell};
 pub(crate) use values::fetched::respelled;
 
@@ -306,7 +307,7 @@ impl MqttReader {
         self.subscriptions.state().changed(seen).await
     }
 
-    /// The content of a [`SessionConfig::values_file`] with the two-way retained messages that have settled.
+    /// The content of a [`SessionConfig::values_file`] with the two-way retained messages that have arrived.
     pub fn values_file(&self) -> Vec<u8> {
         let records = self.session.two_way().records().clone();
         values_file::encode(&records)
@@ -439,13 +440,21 @@ impl RetainedSource for MqttReader {
             loop {
                 let announced = self.subscriptions.next_announcement();
                 let connection = self.session.counters.connects.get();
-                let can_fetch = self.subscriptions.subscriber().can_fetch();
-                if can_fetch && Some(connection) != earlier && self.subscriptions.is_answered() {
+                let can_catch_up = self.subscriptions.subscriber().can_catch_up();
+                if can_catch_up && Some(connection) != earlier && self.subscriptions.is_answered() {
                     return connection;
                 }
                 announced.await;
             }
         })
+    }
+
+    fn observe(&self, observer: Weak<dyn TwoWayObserver>) {
+        self.session.two_way().observers.add(observer);
+    }
+
+    fn end_comparison(&self) {
+        self.subscriptions.handle(SubscriberEvent::ComparisonEnded);
     }
 
     fn has_overflowed(&self) -> bool {

@@ -3,10 +3,6 @@
 
 pub(crate) mod echoes;
 mod marks;
+pub(crate) mod observers;
 pub(crate) mod one_way;
-pub(crate) mod recent_writes;
-mod rules;
 pub(crate) mod values_file;
-mod window;
-
-pub(crate) use window::ReplayRule;

@@ -137,6 +137,8 @@ pub(crate) struct ConnectedBroker<'a> {
     pub(crate) window_permits: &'a Arc<Semaphore>,
     /// The number of this connection within the session.
     pub(crate) epoch: u64,
+    /// Whether the broker has accepted the bridge bit.
+    pub(crate) has_bridge_bit: bool,
     /// Why the last connection has ended.
     pub(crate) last_close: CloseCause,
     /// For how long the connection publishes nothing; usually zero.
@@ -367,6 +369,7 @@ impl MqttSession {
             limits,
             window_permits: &window_permits,
             epoch: lifecycle.epoch(),
+            has_bridge_bit: connector.sets_bridge_bit(),
             last_close: closes.latest(),
             idle_test: closes.idle_test(),
         };

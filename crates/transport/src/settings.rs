@@ -60,10 +60,10 @@ struct MqttSessionSection {
     protocol: Protocol,
     /// `true` tells an MQTT 3.1.1 broker that this client is a bridge; Mosquitto then keeps the
     /// retain flag of the messages that it sends, and does not send the session its own messages;
-    /// the default is `true` only for a session with two-way routes.
+    /// the default is `true` for a session with two-way routes, and for a source whose routes only copy to brokers.
     bridge_bit: Option<bool>,
     /// `true`: if a broker refuses the bridge bit, the session connects without it; the routes must
-    /// form no loop without the bit.
+    /// form no loop without the bit. The default is `true` where the bit is only the default of a source.
     bridge_bit_fallback: bool,
     /// After this time without a packet, the bridge checks with a ping whether the broker still
     /// answers, and it waits as long for the answer; raise it for a line with long gaps, and above the
@@ -117,7 +117,7 @@ struct MqttSessionSection {
     /// MQTT 5.
     #[schemars(extend("default" = "refuse"))]
     on_retain_unavailable: RetainUnavailable,
-    /// Whether the bridge sends all retained messages again when this destination seems to have lost
+    /// Whether the bridge sends retained messages again when this destination seems to have lost
     /// them; set `false` for a broker that keeps no session for a client that only publishes.
     #[schemars(extend("default" = true))]
     restore_retained: bool,
@@ -303,6 +303,13 @@ fn read_session(
     fields.login.check_alone(section);
     let identity = identity?;
     let largest = u32::try_from(bridge.memory.largest_message()).unwrap_or(u32::MAX);
+    let is_v311 = fields.protocol == Protocol::V311;
+    // The bit also means No Local, and a cloud service may punish a version that it does not know.
+    let tries_bridge_bit = is_v311
+        && fields.bridge_bit.is_none()
+        && fields.preset.is_none()
+        && session.is_mirrored
+        && !session.roles().destination;
     let values_file = format!("{}.values", session.id);
     let mut config = SessionConfig {
         name: session.name.clone(),
@@ -329,10 +336,8 @@ fn read_session(
         drop_counter,
         max_packet_size: fields.max_packet_size.unwrap_or(largest),
         oversized: fields.on_too_large,
-        bridge_bit: fields
-            .bridge_bit
-            .unwrap_or(session.two_way && fields.protocol == Protocol::V311),
-        bridge_bit_fallback: fields.bridge_bit_fallback,
+        bridge_bit: (fields.bridge_bit).unwrap_or(tries_bridge_bit || (session.two_way && is_v311)),
+        bridge_bit_fallback: fields.bridge_bit_fallback || tries_bridge_bit,
         qos_unavailable: fields.on_qos_unavailable,
         retain_unavailable: fields.on_retain_unavailable,
         restore_retained: fields.restore_retained,

@@ -5,7 +5,6 @@ mod connect;
 mod limits;
 mod power_cuts;
 mod promises;
-mod two_way;
 
 use std::process::ExitCode;
 
@@ -117,7 +116,6 @@ fn details(config: &bridge_service::Config) -> String {
 
 /// What may be wrong, although the file cannot show it.
 fn notes(config: &bridge_service::Config) -> Vec<String> {
-    let two_way = two_way::note(config).into_iter();
     let points = config.routes.iter().filter(|it| forgets_points(it));
     let points = points.map(|route| {
         format!(
@@ -126,7 +124,10 @@ fn notes(config: &bridge_service::Config) -> Vec<String> {
             route.name
         )
     });
-    (two_way.chain(power_cuts::notes(config)).chain(points)).collect()
+    power_cuts::notes(config)
+        .into_iter()
+        .chain(points)
+        .collect()
 }
 
 /// Whether `influx_line` gets readings with their own time, but no durable state.

@@ -1,5 +1,6 @@
 //! Routes in both directions, response topics and loops.
 
+mod comparison;
 mod one_connection;
 mod overlapping_filters;
 mod retained;
@@ -21,9 +22,6 @@ use crate::fixture::{
 const PLANT: usize = 0;
 const CLOUD: usize = 1;
 const PROTOCOLS: [&str; 2] = ["protocol: 5", "protocol: 3.1.1"];
-/// If one session subscribes before the other has connected, a first start restores the values a second
-/// later. With this field of a session, no subscriber gets such a late copy.
-const NO_RESTORE: &str = ", restore_retained: false";
 
 const FORWARD: &str =
     "xyz: { from: { session: plant, topics: [xyz/#] }, bindings: { out: { session: cloud } } }";
@@ -88,8 +86,10 @@ routes: {{ {routes} }}
         ));
         let [plant, cloud] = brokers;
         let is_prefixed = routes.contains("p/7/");
+        let fixture = builder.with_uplink().between(plant, cloud).await;
+        fixture.bridge.compared().await;
         Self {
-            fixture: builder.with_uplink().between(plant, cloud).await,
+            fixture,
             subscribers,
             prefixes: ["xyz/", if is_prefixed { "p/7/" } else { "xyz/" }],
             markers: 0,
@@ -126,6 +126,7 @@ routes: {{ {routes} }}
     /// Sends a marker from each of `sides` in turn. Returns what each subscriber has received before
     /// the last one, as sorted `name=payload`. An echo would arrive before the next marker.
     async fn seen_after_markers(&mut self, sides: &[usize]) -> [Vec<String>; 2] {
+        self.bridge.compared().await;
         let mut seen = [Vec::new(), Vec::new()];
         for &from in sides {
             self.markers += 1;
@@ -230,10 +231,14 @@ async fn a_route_that_becomes_two_way_has_no_echo_and_loses_nothing() {
         expect_each_message_once(&mut env, protocol).await;
         env.bridge.stop().await;
         env.bridge.start_with_empty_log().await;
+        env.bridge.compared().await;
         let log = env.source.log_without_counter();
         let fetches = log.matches("xyz/+/# (QoS 0)").count();
-        let ended = log.matches("Received UNSUBSCRIBE").count();
-        assert_eq!(ended, 2 + fetches, "{log}");
+        let probes = log.matches("\tmqtt-bridge/end-of-backlog").count();
+        let ended = log.matches("Received UNSUBSCRIBE").count() - probes;
+        // Only MQTT 5 has an option that changes, and a subscription that stands in meanwhile.
+        let changes = if protocol.contains("3.1.1") { 0 } else { 2 };
+        assert_eq!(ended, changes + fetches, "{log}");
     }
 }
 
@@ -241,7 +246,7 @@ async fn a_route_that_becomes_two_way_has_no_echo_and_loses_nothing() {
 #[tokio::test]
 async fn after_a_lost_data_folder_no_old_value_returns_and_a_new_filter_gets_its_values() {
     let values = ["xyz/up", "more/kept"].map(|topic| (PLANT, RawPublish::new(topic, "1")));
-    let mut env = TwoWay::with_retained(&format!("protocol: 5{NO_RESTORE}"), BOTH, values).await;
+    let mut env = TwoWay::with_retained("protocol: 5", BOTH, values).await;
     env.seen().await;
     env.bridge.stop().await;
     fs::remove_dir_all(env.installation.config_path().with_file_name("data")).unwrap();
@@ -249,9 +254,7 @@ async fn after_a_lost_data_folder_no_old_value_returns_and_a_new_filter_gets_its
         .await;
     env.set_routes(&BOTH.replace("xyz/#", "xyz/#, more/#"));
     env.bridge.start_with_empty_log().await;
-    let [at_plant, mut at_cloud] = env.seen().await;
-    // The new filter may bring the value back once, if it has reached the cloud before the SUBSCRIBE.
-    at_cloud.dedup_by(|a, b| a == b && a.starts_with("more"));
+    let [at_plant, at_cloud] = env.seen().await;
     assert_eq!(at_cloud, ["more/kept=1", "up=2"]);
     assert!(!at_plant.contains(&"up=1".to_owned()), "{at_plant:?}");
 }
@@ -259,7 +262,7 @@ async fn after_a_lost_data_folder_no_old_value_returns_and_a_new_filter_gets_its
 #[tokio::test]
 async fn a_reload_that_removes_the_way_back_repeats_no_value_and_stops_that_direction() {
     let value = (PLANT, RawPublish::new("xyz/kept", "1"));
-    let mut env = TwoWay::with_retained(&format!("protocol: 5{NO_RESTORE}"), BOTH, [value]).await;
+    let mut env = TwoWay::with_retained("protocol: 5", BOTH, [value]).await;
     env.seen().await;
     env.installation
         .edit(|yaml| yaml.replace(BOTH, FORWARD) + "removed: [xyz-back/back, cloud]\n");
@@ -327,7 +330,7 @@ async fn i33_a_reload_to_both_directions_loses_no_message_of_a_busy_topic() {
 async fn retained_messages_do_not_go_back_after_a_reconnect() {
     for protocol in PROTOCOLS {
         for mode in ["ephemeral", "persistent"] {
-            let case = format!("{protocol}, session_mode: {mode}{NO_RESTORE}");
+            let case = format!("{protocol}, session_mode: {mode}");
             let values = [(PLANT, "xyz/up"), (CLOUD, "xyz/down")];
             let values = values.map(|(side, topic)| (side, RawPublish::new(topic, "1")));
             let mut env = TwoWay::with_retained(&case, BOTH, values).await;
@@ -361,15 +364,8 @@ fn replaying_cases() -> impl Iterator<Item = (String, String)> {
     })
 }
 
-/// Starts the bridge again, and waits for the restores that ephemeral sessions get at each start.
-async fn start_and_restore(env: &mut TwoWay, session: &str) {
-    env.bridge.start_with_empty_log().await;
-    let restores = if session.contains("ephemeral") { 2 } else { 0 };
-    env.until_logged("retained_restored", restores).await;
-}
-
 #[tokio::test]
-#[ignore = "long suite: it restarts the bridge eight times, and waits for the restores"]
+#[ignore = "long suite: it restarts the bridge eight times"]
 async fn i08_after_a_restart_no_old_value_replaces_one_that_was_published_meanwhile() {
     for (session, routes) in replaying_cases() {
         let mut env = TwoWay::start(&session, &routes).await;
@@ -381,16 +377,16 @@ async fn i08_after_a_restart_no_old_value_replaces_one_that_was_published_meanwh
         env.seen().await;
         env.bridge.stop().await;
         // The second restart shows that the values of the file are saved again.
-        start_and_restore(&mut env, &session).await;
+        env.bridge.start_with_empty_log().await;
         env.seen().await;
         env.bridge.stop().await;
         for (side, name) in [(PLANT, "a"), (CLOUD, "b"), (PLANT, "c"), (CLOUD, "d")] {
             env.publish(side, [env.message(side, name, "new").retained()])
                 .await;
         }
-        start_and_restore(&mut env, &session).await;
+        env.bridge.start_with_empty_log().await;
         for mut seen in env.seen().await {
-            // A restore for an ephemeral session may repeat a value.
+            // On MQTT 3.1.1, a second replay can pass for a new message.
             seen.dedup();
             let new = ["a=new", "b=new", "c=new", "d=new"];
             assert_eq!(seen, new, "{session}: {routes}");
@@ -414,8 +410,7 @@ async fn i08_with_new_client_ids_no_old_value_replaces_one_that_was_published_me
     let yaml = env.yaml().replace("client_id: bridge", "client_id: new");
     fs::write(env.installation.config_path(), yaml).unwrap();
     env.bridge.start_with_empty_log().await;
-    for mut seen in env.seen().await {
-        seen.dedup();
+    for seen in env.seen().await {
         assert_eq!(seen, ["a=new", "b=new", "c=new", "d=new"]);
     }
 }
@@ -446,20 +441,12 @@ async fn new_client_ids_make_no_loop_while_the_record_cannot_be_saved() {
 async fn i08_after_a_kill_no_old_value_replaces_one_that_was_published_meanwhile() {
     for (session, routes) in replaying_cases() {
         let value = (PLANT, RawPublish::new("xyz/a", "old"));
-        let first = format!("{session}{NO_RESTORE}");
-        let mut env = TwoWay::with_retained(&first, &routes, [value]).await;
+        let mut env = TwoWay::with_retained(&session, &routes, [value]).await;
         env.seen().await;
         env.bridge.kill().await;
-        env.replace(NO_RESTORE, "");
         env.publish(PLANT, [env.message(PLANT, "a", "new").retained()])
             .await;
         env.bridge.start_with_empty_log().await;
-        // The cloud may need no restore, because the plant has just sent it the only value.
-        eventually("the plant has its values", || {
-            let restored = "\"retained_restored\" source=cloud";
-            !session.contains("ephemeral") || env.stderr().contains(restored)
-        })
-        .await;
         // The kill may come before the delivery of the old value is recorded, so the cloud may get it again.
         let [mut at_plant, _] = env.seen().await;
         at_plant.dedup();
@@ -474,8 +461,7 @@ async fn after_a_kill_a_value_that_equals_an_earlier_one_still_crosses() {
     for protocol in PROTOCOLS {
         let routes = BOTH.replace("#]", "#], qos: 0, retained_replays: always");
         let value = (PLANT, RawPublish::new("xyz/lamp", "on"));
-        let session = format!("{protocol}{NO_RESTORE}");
-        let mut env = TwoWay::with_retained(&session, &routes, [value]).await;
+        let mut env = TwoWay::with_retained(protocol, &routes, [value]).await;
         env.seen().await;
         env.bridge.stop().await;
         env.bridge.start_with_empty_log().await;
@@ -510,10 +496,9 @@ async fn values_that_are_restored_at_one_broker_do_not_appear_again_at_the_other
     for protocol in PROTOCOLS {
         let values = [(PLANT, "xyz/up"), (CLOUD, "xyz/down")];
         let values = values.map(|(side, topic)| (side, RawPublish::new(topic, "1")));
-        let mut env = TwoWay::with_retained(&format!("{protocol}{NO_RESTORE}"), BOTH, values).await;
+        let mut env = TwoWay::with_retained(protocol, BOTH, values).await;
         env.seen().await;
         env.bridge.stop().await;
-        env.replace(NO_RESTORE, "");
         env.bridge.start_with_empty_log().await;
         env.seen().await;
         env.cut().await;

@@ -8,6 +8,14 @@ use crate::{BindingKey, QueueId, Timestamp, Topic};
 /// The sequence numbers of one millisecond.
 const NUMBERS_PER_MILLISECOND: u64 = 1024;
 
+/// The flags of a stored [`TwoWayState`].
+const CONTESTED: u8 = 1;
+const HIDDEN: u8 = 2;
+/// `is_written` differs from [`TwoWayState::seems_written`]. So a record of version 0.3.0 gets that guess.
+const WRITTEN_OTHERWISE: u8 = 4;
+/// `history` is stored in the place of `receivers`, which only the message of a client has.
+const HAS_HISTORY: u8 = 8;
+
 /// Names a topic at a session. Both parts are digests, so all keys have the same size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
 pub struct RetainedKey {
@@ -56,6 +64,13 @@ pub struct TwoWayState {
     pub number: u8,
     /// With `ordered_by`: a client at this broker has written the topic too.
     pub is_contested: bool,
+    /// A client at this broker has published a message while the bridge listened.
+    pub is_written: bool,
+    /// The broker has accepted a repair, and has not shown the topic since. Its access rules may hide it.
+    pub is_hidden: bool,
+    /// A Bloom filter of the latest payload of a client, and of those that the bridge has offered since. It is zero
+    /// until the first of these offers.
+    pub history: u32,
 }
 
 /// Which retained message of a one-way topic the bindings have got from their source.
@@ -244,19 +259,23 @@ impl TwoWayState {
     }
 
     /// The stored form: `payload` and `pending` with 8 bytes each, `receivers` with 4, and then one byte
-    /// for each of `origin`, `offer`, `number` and `is_contested`. Numbers are little-endian.
+    /// for each of `origin`, `offer`, `number` and the flags. Numbers are little-endian.
     pub fn to_bytes(self) -> [u8; 24] {
         let number = |digest: Option<RetainedDigest>| digest.map_or(0, RetainedDigest::number);
-        let small = [
-            self.origin as u8,
-            self.offer as u8,
-            self.number,
-            self.is_contested.into(),
-        ];
+        let flags = (u8::from(self.is_contested) * CONTESTED)
+            | (u8::from(self.is_hidden) * HIDDEN)
+            | (u8::from(self.history != 0) * HAS_HISTORY)
+            | (u8::from(self.is_written != self.seems_written()) * WRITTEN_OTHERWISE);
+        let small = [self.origin as u8, self.offer as u8, self.number, flags];
         let mut bytes = [0; 24];
         bytes[..8].copy_from_slice(&number(self.payload).to_le_bytes());
         bytes[8..16].copy_from_slice(&number(self.pending).to_le_bytes());
-        bytes[16..20].copy_from_slice(&self.receivers.to_le_bytes());
+        let word = if self.history == 0 {
+            self.receivers
+        } else {
+            self.history
+        };
+        bytes[16..20].copy_from_slice(&word.to_le_bytes());
         bytes[20..].copy_from_slice(&small);
         bytes
     }
@@ -265,8 +284,8 @@ impl TwoWayState {
     pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
         let (payload, bytes) = bytes.split_first_chunk()?;
         let (pending, bytes) = bytes.split_first_chunk()?;
-        let (receivers, bytes) = bytes.split_first_chunk()?;
-        let [origin, offer, number, is_contested] = bytes.try_into().ok()?;
+        let (word, bytes) = bytes.split_first_chunk()?;
+        let [origin, offer, number, flags] = bytes.try_into().ok()?;
         let origins = [
             RetainedOrigin::Client,
             RetainedOrigin::Forwarded,
@@ -281,15 +300,33 @@ impl TwoWayState {
             OfferState::Accepted,
             OfferState::SeveralAccepted,
         ];
-        Some(Self {
+        let (receivers, history) = match flags & HAS_HISTORY {
+            0 => (u32::from_le_bytes(*word), 0),
+            _ => (0, u32::from_le_bytes(*word)),
+        };
+        let mut state = Self {
             payload: RetainedDigest::from_number(u64::from_le_bytes(*payload)),
             origin: *origins.get(usize::from(origin))?,
-            receivers: u32::from_le_bytes(*receivers),
+            receivers,
             pending: RetainedDigest::from_number(u64::from_le_bytes(*pending)),
             offer: *offers.get(usize::from(offer))?,
             number,
-            is_contested: is_contested != 0,
-        })
+            is_contested: flags & CONTESTED != 0,
+            is_written: false,
+            is_hidden: flags & HIDDEN != 0,
+            history,
+        };
+        state.is_written = state.seems_written() != (flags & WRITTEN_OTHERWISE != 0);
+        Some(state)
+    }
+
+    /// Whether the other fields suggest that a client has written the topic.
+    const fn seems_written(self) -> bool {
+        let is_from_client = matches!(
+            self.origin,
+            RetainedOrigin::Client | RetainedOrigin::Forwarded
+        );
+        self.is_contested || (is_from_client && self.payload.is_some())
     }
 }
 
@@ -307,8 +344,16 @@ mod tests {
             offer: OfferState::SeveralOpen,
             number: 200,
             is_contested: true,
+            is_written: false,
+            is_hidden: true,
+            history: 0,
         };
-        for state in [state, TwoWayState::default()] {
+        let copied = TwoWayState {
+            receivers: 0,
+            history: 9,
+            ..state
+        };
+        for state in [state, copied, TwoWayState::default()] {
             assert_eq!(TwoWayState::from_bytes(&state.to_bytes()), Some(state));
         }
         assert_eq!(TwoWayState::from_bytes(&[9; 24]), None);
@@ -326,5 +371,16 @@ mod tests {
         assert_eq!(key, RetainedKey::new("cloud", &topic));
         // The digests are stored, so they must never change. This is BLAKE3 of "a".
         assert_eq!(key.topic.to_le_bytes()[..4], [0x17, 0x76, 0x2f, 0xdd]);
+    }
+
+    #[test]
+    fn a_record_of_version_0_3_names_the_broker_of_a_client_as_a_writer() {
+        for (origin, flags, is_written) in [(0, 0, true), (1, 0, true), (2, 0, false), (2, 1, true)]
+        {
+            let mut bytes = [0; 24];
+            (bytes[0], bytes[20], bytes[23]) = (7, origin, flags);
+            let state = TwoWayState::from_bytes(&bytes).unwrap();
+            assert_eq!((state.is_written, state.to_bytes()), (is_written, bytes));
+        }
     }
 }

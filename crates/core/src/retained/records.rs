@@ -16,7 +16,9 @@ use std::task::Waker;
 use futures_channel::oneshot;
 use parking_lot::Mutex;
 
-use super::record::{OneWayState, RecordSequence, RetainedKey, RetainedRecord, TwoWayState};
+use super::record::{
+    OneWayState, RecordSequence, RetainedDigest, RetainedKey, RetainedRecord, TwoWayState,
+};
 use crate::{MemoryBudget, Timestamp};
 
 /// How many forgotten records may still wait for their write.
@@ -225,6 +227,20 @@ impl RetainedRecords {
             table.change(key, record, now);
         }
         result
+    }
+
+    /// The number that is stored in the place of a topic; zero if there is none.
+    pub fn mark(&self, key: RetainedKey) -> u64 {
+        let payload = self.one_way(key).and_then(|(_, state)| state.payload);
+        payload.map_or(0, RetainedDigest::number)
+    }
+
+    /// Sets a [mark](Self::mark). Returns whether that is a change.
+    pub fn set_mark(&self, key: RetainedKey, number: u64, now: Timestamp) -> bool {
+        let payload = RetainedDigest::from_number(number);
+        self.update_one_way(key, now, |state| {
+            std::mem::replace(&mut state.payload, payload) != payload
+        })
     }
 
     /// Whether the record of a topic has no change that is not durable yet.

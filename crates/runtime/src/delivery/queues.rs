@@ -22,7 +22,7 @@ use parking_lot::{Mutex, RwLock};
 
 pub use self::names::QueueNames;
 pub(crate) use self::newest::RetainedOffers;
-use self::newest::{ArrivalOrder, RetainedOffer};
+use self::newest::{ArrivalOrder, QueueOffer};
 pub use self::record::{QueueRecord, QueueRecorder};
 use crate::memory::RuntimeMemory;
 
@@ -120,7 +120,7 @@ impl BindingQueues {
             return false;
         }
         let key = RetainedKey::of_queue(queue, topic);
-        let offer = RetainedOffer::new(queue, stored);
+        let offer = QueueOffer::new(queue, stored);
         let order = ArrivalOrder {
             records: &self.retained,
             history: clock.history(),

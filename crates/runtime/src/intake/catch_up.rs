@@ -4,10 +4,10 @@
 use std::time::Duration;
 
 use bridge_core::{FetchPurpose, RetainedError, RetainedRequest};
+use bridge_retained::FetchDamping;
 use tokio::time::sleep;
 
 use super::Intake;
-use crate::reconcile::damping::FetchDamping;
 use crate::reconcile::restore::filters_of;
 
 /// How soon the intake looks again if the source cannot fetch yet.

@@ -15,7 +15,7 @@ use crate::delivery::binding::in_one_order;
 use crate::steps::{BindingSteps, EmittedResult, RouteState, RouteSteps};
 use crate::telemetry::unrouted::UnroutedMessages;
 use crate::topology::{DrainStage, RetirementProgress, Topology};
-use crate::{ArchivePolicy, BindingSpec, RouteSpec};
+use crate::{ArchivePolicy, BindingSpec, RouteSpec, leads_to_partner, two_way_filters};
 
 /// The routes of one session at one moment.
 #[derive(Debug)]
@@ -26,6 +26,8 @@ pub(super) struct RouteTable {
     /// The indexes of the routes, under their filters and under their exceptions.
     filters: FilterTrie<usize>,
     exceptions: FilterTrie<usize>,
+    /// The queues of the bindings that cross a two-way route, each with the filters on which it does.
+    crossing: BTreeMap<BindingKey, Vec<TopicFilter>>,
     /// Whether a route takes only the backlog of the session.
     drains: bool,
     /// Whether a route moves to this session or away from it.
@@ -89,6 +91,16 @@ impl RouteTable {
             }
         }
         let all = || routes.iter().map(|(route, _)| route);
+        let crossing = all().flat_map(|route| {
+            let bindings = route.bindings.iter();
+            let crossing = bindings.filter(|it| leads_to_partner(&topology.routes, route, it));
+            crossing.map(|it| {
+                (
+                    it.queue_key.clone(),
+                    two_way_filters(route).cloned().collect(),
+                )
+            })
+        });
         let route_indexes = all().zip(0..).flat_map(|(route, index)| {
             route
                 .bindings
@@ -133,6 +145,7 @@ impl RouteTable {
             drains: all().any(|route| route.drains(session)),
             has_moves: all().any(|route| route.moved_from.is_some()),
             unpacks: all().any(|route| !route.unpack.is_empty()),
+            crossing: crossing.collect(),
             route_indexes: route_indexes.collect(),
             moved_values: topology.moved_values.clone(),
             unrouted: topology.unrouted.clone(),
@@ -423,8 +436,15 @@ impl RouteTable {
     pub(super) fn keep_receivers(
         &self,
         replay: &RetainedReplay,
+        topic: &Topic,
         bindings: &mut Vec<Arc<RunningBinding>>,
     ) -> bool {
+        if !replay.crosses {
+            bindings.retain(|binding| {
+                let mut filters = self.crossing.get(&binding.queue_key).into_iter().flatten();
+                !filters.any(|filter| filter.matches(topic))
+            });
+        }
         if let Some(requested) = &replay.bindings {
             bindings.retain(|binding| requested.contains(&binding.key()));
             return bindings.is_empty();
@@ -434,7 +454,7 @@ impl RouteTable {
             self.route_of(binding)
                 .is_none_or(|route| route.replays_to(&binding.config().spec))
         });
-        bindings.len() < before
+        bindings.len() < before || bindings.is_empty()
     }
 }
 

@@ -6,23 +6,24 @@ mod save_interval;
 
 use std::future::pending;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bridge_core::{
     Clock, DeliveryStore, FetchPurpose, LinkState, Name, RetainedError, RetainedRequest,
     RetainedUsage, Sink, Source, SourceState, StoreError, Timestamp, TopicFilter,
 };
+use bridge_retained::FetchDamping;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
 pub(crate) use self::record::RestoreRecord;
 use self::record::RestoreStage;
 pub(crate) use self::save_interval::SaveIntervalRepair;
-use super::damping::FetchDamping;
 use crate::telemetry::condition::RECENT;
 use crate::topology::{SharedTopology, Topology};
-use crate::{BindingSpec, ConditionType, ReplayPolicy, RetainPolicy, RouteSpec, Symptom};
+use crate::{
+    BindingSpec, ConditionType, ReplayPolicy, RetainPolicy, RouteSpec, Symptom, leads_to_partner,
+};
 
 /// How often a restore checks whether it can begin.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -30,13 +31,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const GRANT_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How soon a failed read or write of the record is repeated.
 const RECORD_RETRY: Duration = Duration::from_secs(5);
-/// How long a destination that is also a source has to send its own retained messages.
-const OWN_VALUES_TIME: Duration = Duration::from_secs(1);
-/// A restore that waits so long for a backlog is logged.
-const LONG_WAIT: Duration = Duration::from_secs(30);
-
-/// For this long after a restore, the way back may still adopt messages from before the loss.
-const ADOPTION_TIME: Duration = Duration::from_secs(600);
 
 /// Restores the retained messages that one source has for one destination.
 #[derive(Debug)]
@@ -59,15 +53,12 @@ impl Restorer {
         let started = self.clock.monotonic();
         // A broker that keeps no sessions seems to lose its state with each connection.
         let mut damping = FetchDamping::default();
-        let mut latest = Duration::ZERO;
         // The latest restore has left these out, because the source had not granted them, or
         // because their route was retired.
         let mut left_out: Vec<TopicFilter> = Vec::new();
         // The record is read once for each connection.
         let mut read_for = None;
         let mut must_write_finished = false;
-        // The adoptions on the way back before the latest restore.
-        let mut adoptions = None;
         loop {
             let link = self.sink.link();
             if !matches!(link, LinkState::Up { limits, .. } if limits.retain_available) {
@@ -87,16 +78,12 @@ impl Restorer {
                 is_first = stage.is_none() && read_for.is_none();
                 (read_for, must_write_finished) = (Some(link), stage.is_none());
             }
-            // The source has got these messages only now, so the restore has missed them.
-            adoptions.take_if(|_| self.clock.monotonic() > latest + ADOPTION_TIME);
-            is_interrupted |= adoptions.is_some() && adoptions < self.adoptions_on_way_back();
             let is_partial = !left_out.is_empty();
             let can_complete = is_partial && self.is_any_granted(&left_out);
             if self.sink.state_lost() != handled || can_complete || is_interrupted {
-                adoptions = self.adoptions_on_way_back().filter(|_| !is_first);
                 let restore = async {
                     sleep(damping.delay(self.clock.monotonic())).await;
-                    self.restore(started, is_interrupted, is_first).await
+                    self.restore(started, is_interrupted).await
                 };
                 // At the first connection, the source fetches for its new bindings, and records that itself.
                 (handled, left_out) = if is_first {
@@ -104,8 +91,7 @@ impl Restorer {
                 } else {
                     self.recorded(restore).await
                 };
-                latest = self.clock.monotonic();
-                damping.fetched(latest);
+                damping.fetched(self.clock.monotonic());
                 must_write_finished = true;
                 continue;
             }
@@ -115,7 +101,7 @@ impl Restorer {
             // Both a change of the link and the end of the interval lead to the next check.
             if is_partial {
                 let _ = timeout(GRANT_POLL_INTERVAL, self.sink.changed(link)).await;
-            } else if must_write_finished || read_for != Some(link) || adoptions.is_some() {
+            } else if must_write_finished || read_for != Some(link) {
                 let _ = timeout(RECORD_RETRY, self.sink.changed(link)).await;
             } else {
                 self.sink.changed(link).await;
@@ -170,26 +156,14 @@ impl Restorer {
         timeout(RECORD_RETRY, binding.store.flush()).await.ok()
     }
 
-    /// A full disk holds up no fetch, because the records of retained topics have a reserve.
-    async fn store_answers(&self) -> bool {
-        matches!(
-            self.flush().await,
-            Some(Ok(()) | Err(StoreError::Full { .. }))
-        )
-    }
-
     /// Fetches the retained messages, as soon as that is possible. Returns the loss that this has
     /// repaired, and the filters that it has left out.
     async fn restore(
         &self,
         started: Duration,
         is_interrupted: bool,
-        is_first: bool,
     ) -> (Option<Duration>, Vec<TopicFilter>) {
-        let mut had_backlog = false;
         loop {
-            // At the first connection, the destination still has the messages of its own backlog.
-            had_backlog |= self.until_source_is_up_to_date().await && !is_first;
             let lost = self.sink.state_lost();
             let Some((source, mut request, has_steps)) = self.request(|_| true) else {
                 if !self.retired_filters().is_empty() {
@@ -200,10 +174,9 @@ impl Restorer {
             };
             // A replay since the loss normally makes the fetch unnecessary. But steps drop an
             // unrequested replay of messages that they have seen, so fetch anyway if there are
-            // steps. The time of the loss is unknown if another process has noticed it. And a replay
-            // may have come before a backlog had brought its messages to the source.
+            // steps. The time of the loss is unknown if another process has noticed it.
             request.unless_sent_since =
-                lost.filter(|at| !(is_interrupted || had_backlog || (has_steps && *at > started)));
+                lost.filter(|at| !(is_interrupted || (has_steps && *at > started)));
             let mut left_out = refused_of(&*source, &request.filters);
             left_out.extend(self.retired_filters());
             let done = (lost, left_out);
@@ -244,27 +217,18 @@ impl Restorer {
         }
     }
 
-    /// The filters of the retired routes between the two sessions that still need the restore. When a two-way
-    /// route is used again, its fetch leaves out the messages that have come from the destination. And a
-    /// one-way route leaves out those that it has forwarded before.
+    /// The filters of the retired routes between the two sessions that still need the restore. When such a route is
+    /// used again, its fetch leaves out the messages that it has forwarded before.
     fn retired_filters(&self) -> Vec<TopicFilter> {
         let topology = self.topology.current();
-        let has_way_back = self.way_back(&topology).is_some();
         let active = self
             .request(|_| true)
             .map(|(_, request, _)| request.filters);
         let is_active = |filter: &TopicFilter| active.iter().flatten().any(|it| it == filter);
         let mut filters = Vec::new();
         for (route, spec, _) in topology.in_order() {
-            if !self.connects(route, spec) {
-                continue;
-            }
-            if has_way_back && route.is_two_way() {
-                if route.retired || spec.retired {
-                    filters.extend(filters_of(route));
-                }
-            } else if route.retired {
-                filters.extend(filters_of(route).filter(|it| !is_active(it)));
+            if self.connects(route, spec) && route.retired {
+                filters.extend(one_way_filters(&topology, route, spec).filter(|it| !is_active(it)));
             }
         }
         filters
@@ -296,12 +260,13 @@ impl Restorer {
         let (mut filters, mut bindings, mut has_steps) = (Vec::new(), Vec::new(), false);
         for (route, spec, binding) in topology.in_order() {
             if self.connects(route, spec)
+                && one_way_filters(&topology, route, spec).next().is_some()
                 && is_chosen(route)
                 && route.retained_replays != ReplayPolicy::Skip
                 && !(route.retired || spec.retired)
                 && spec.retain != RetainPolicy::Never
             {
-                filters.extend(filters_of(route));
+                filters.extend(one_way_filters(&topology, route, spec));
                 bindings.push(binding.key());
                 has_steps |= route.steps_of(spec).next().is_some();
             }
@@ -316,88 +281,17 @@ impl Restorer {
         };
         (!request.bindings.is_empty()).then(|| (source.clone(), request, has_steps))
     }
+}
 
-    /// If a route leads back, the destination may have newer retained messages than the source.
-    /// Waits until they have reached the source, so that no restored message replaces them. Returns
-    /// whether such messages had been delayed.
-    async fn until_source_is_up_to_date(&self) -> bool {
-        let (mut subscribed, mut has_logged, mut had_backlog) = (None, false, false);
-        loop {
-            // A fetch waits for a store that does not answer. Its messages would be old by then.
-            let is_due = subscribed.is_some_and(|(until, _)| self.clock.monotonic() >= until);
-            let may_fetch = is_due && self.store_answers().await;
-            let topology = self.topology.current();
-            let (now, wall) = (self.clock.monotonic(), self.clock.wall());
-            let back = self.way_back(&topology);
-            let Some(back) = back else { return had_backlog };
-            had_backlog |= self.sends_back(&topology, |at| at.after(OWN_VALUES_TIME) < wall);
-            if back.state() == SourceState::Subscribed
-                || (back.state() == SourceState::Connected
-                    && !back.connection().refused().is_empty())
-            {
-                let until = (now + OWN_VALUES_TIME, wall.after(OWN_VALUES_TIME));
-                let (until, received) = *subscribed.get_or_insert(until);
-                // Also wait for later messages if they are delayed, for example by an outage of the
-                // source. They may be newer retained messages too.
-                let is_late = |at: Timestamp| at < received || at.after(OWN_VALUES_TIME) < wall;
-                if may_fetch && !self.sends_back(&topology, is_late) {
-                    return had_backlog;
-                }
-                if now >= until + LONG_WAIT && !std::mem::replace(&mut has_logged, true) {
-                    warn!(
-                        event = "retained_restore_waits",
-                        source = %self.source,
-                        destination = %self.destination,
-                        "the destination may lack retained messages, but its own newer ones may still \
-                         wait in a backlog; the bridge restores the values when that backlog is sent"
-                    );
-                }
-            } else {
-                subscribed = None;
-            }
-            drop(topology);
-            sleep(POLL_INTERVAL).await;
-        }
-    }
-
-    /// The destination as a source, if a route leads from it to the source.
-    fn way_back<'a>(&self, topology: &'a Topology) -> Option<&'a dyn Source> {
-        let mut all = topology.in_order();
-        let leads_back = self.source != self.destination
-            && all.any(|(route, spec, _)| self.leads_back(&route.source, &spec.sink));
-        let (source, _) = topology.sources.get(&self.destination)?;
-        leads_back.then_some(&**source)
-    }
-
-    /// The sum of [`adoptions`](crate::delivery::binding::RunningBinding::adoptions); `None` without a way back.
-    fn adoptions_on_way_back(&self) -> Option<u64> {
-        let topology = self.topology.current();
-        self.way_back(&topology)?;
-        let back = topology
-            .in_order()
-            .filter(|(route, spec, _)| self.leads_back(&route.source, &spec.sink));
-        Some(
-            back.map(|(.., binding)| binding.adoptions.load(Ordering::Relaxed))
-                .sum(),
-        )
-    }
-
-    fn leads_back(&self, from: &Name, to: &Name) -> bool {
-        (from, to) == (&self.destination, &self.source)
-    }
-
-    /// Whether a route from the destination back to the source still has a message whose time of
-    /// arrival `is_late`.
-    fn sends_back(&self, topology: &Topology, is_late: impl Fn(Timestamp) -> bool) -> bool {
-        topology.in_order().any(|(route, spec, binding)| {
-            self.leads_back(&route.source, &spec.sink) && {
-                let stored = binding.usage().oldest;
-                let lane = binding.lock();
-                let in_memory = lane.in_memory().map(|(message, _)| message.received);
-                in_memory.chain(stored).any(&is_late)
-            }
-        })
-    }
+/// The filters of `route` on which `binding` crosses no two-way route. A comparison restores the other ones.
+fn one_way_filters(
+    topology: &Topology,
+    route: &RouteSpec,
+    binding: &BindingSpec,
+) -> impl Iterator<Item = TopicFilter> {
+    let is_paired = leads_to_partner(&topology.routes, route, binding);
+    let one_way = (route.subscriptions.iter()).filter(move |it| !(is_paired && it.no_local));
+    one_way.map(|it| it.filter.clone())
 }
 
 /// Those of `filters` that overlap a subscription which `source` refuses.
@@ -455,10 +349,13 @@ pub(crate) fn unrecognised_replays(topology: &Topology) -> impl Iterator<Item = 
 
 /// The sources that do not catch up after a gap, because a fetch has overflowed their broker.
 pub(crate) fn overflowed_fetches(topology: &Topology) -> impl Iterator<Item = Symptom> {
-    let catching_up = topology
-        .routes
-        .iter()
-        .filter(|it| !it.retired && it.catches_up());
+    let is_compared = |route: &RouteSpec| {
+        let mut bindings = route.bindings.iter();
+        route.retained_replays != ReplayPolicy::Skip
+            && bindings.any(|it| leads_to_partner(&topology.routes, route, it))
+    };
+    let routes = topology.routes.iter();
+    let catching_up = routes.filter(move |it| !it.retired && (it.catches_up() || is_compared(it)));
     catching_up.filter_map(|route| {
         let (source, _) = topology.sources.get(&route.source)?;
         if !source.retained().has_overflowed() {

@@ -6,8 +6,8 @@ use std::num::NonZeroU8;
 use bridge_core::mqtt_header::HeaderPolicy;
 use bridge_core::{
     ArrivalTime, ConnectionLimits, Envelope, Expiry, Message, MessageStage, Name, OrderBy,
-    Outgoing, QoS, Reason, Refusal, RenderError, StoredMessage, TemplateContext, Timestamp, Topic,
-    UserProperties, mqtt_header,
+    Outgoing, QoS, REPAIR_PROPERTY, Reason, Refusal, RenderError, StoredMessage, TemplateContext,
+    Timestamp, Topic, UserProperties, mqtt_header,
 };
 
 use crate::BindingSpec;
@@ -65,6 +65,12 @@ pub(crate) fn outgoing(
     binding
         .envelope
         .remove_unlisted(&mut properties.user_properties);
+    if stored.cause.is_some() && properties.user_properties.get(REPAIR_PROPERTY).is_some() {
+        // The operator has asked for this message, so it needs no running comparison (I21).
+        properties
+            .user_properties
+            .remove(|name| name == REPAIR_PROPERTY);
+    }
     if let Some(most) = binding.max_hops {
         count_hop(&mut properties.user_properties, most)?;
     }

@@ -278,15 +278,21 @@ impl RouteSpec {
     /// Whether the route fetches the retained messages that have changed while its source was not connected. A
     /// route of QoS 2 does not, because a fetch after a crash could repeat a message.
     pub fn catches_up(&self) -> bool {
-        let is_exactly_once = self
-            .subscriptions
-            .iter()
-            .any(|it| it.qos == QoS::ExactlyOnce);
         self.retained_replays == ReplayPolicy::Auto
             && self.bindings.iter().any(|binding| self.mirrors_to(binding))
-            && !is_exactly_once
+            && !self.has_qos_2()
             && !self.is_shared()
             && !self.is_two_way()
+    }
+
+    /// Whether the route catches up, and copies the messages unchanged to destinations that retain them.
+    pub fn only_mirrors(&self) -> bool {
+        let mirrors = |it: &BindingSpec| it.retain == RetainPolicy::Keep && self.mirrors_to(it);
+        self.catches_up() && !self.has_steps() && self.bindings.iter().all(mirrors)
+    }
+
+    pub(crate) fn has_qos_2(&self) -> bool {
+        (self.subscriptions.iter()).any(|it| it.qos == QoS::ExactlyOnce)
     }
 
     /// Whether the session of the route also publishes to the topics that the route reads.

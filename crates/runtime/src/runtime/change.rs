@@ -19,6 +19,7 @@ use crate::reconcile::restore::{RestoreRecord, Restorer, SaveIntervalRepair};
 use crate::reconcile::retirement;
 use crate::steps::{BindingSteps, RouteState, RouteSteps, StateWriter};
 use crate::topology::Topology;
+use crate::two_way;
 use crate::{DurableStep, RouteSpec};
 
 /// The source sessions.
@@ -131,6 +132,14 @@ impl Runtime {
             topology.removed.push(binding.clone());
         }
         topology.sinks = sinks;
+        let (records, clock) = (&self.store.retained, &self.overview.clock);
+        let candidates = two_way::PairCandidates {
+            routes: &topology.routes,
+            sources: &topology.sources,
+            sinks: &topology.sinks,
+            bindings: topology.in_order().collect(),
+        };
+        topology.pairs = two_way::pairs(&candidates, &before.pairs, records, clock);
         let bindings = topology.bindings.len() + topology.removed.len();
         self.store.memory.set_bindings(bindings);
         let gone = before.sources.keys();
@@ -141,6 +150,7 @@ impl Runtime {
         self.retirement =
             Some(self.spawn(retirement::watch_bindings(self.overview.topology.current())));
         self.update_restorers(&before);
+        self.update_comparers();
         for name in gone {
             self.overview.metrics.forget_source(name);
         }
@@ -223,6 +233,18 @@ impl Runtime {
         self.workers
             .spawn(process_task(self.overview.clock.clone(), work));
         guard
+    }
+
+    /// Lets one task compare each pair of brokers.
+    fn update_comparers(&mut self) {
+        let topology = self.overview.topology.current();
+        (self.comparers).retain(|(old, _)| topology.pairs.iter().any(|it| Arc::ptr_eq(it, old)));
+        for pair in &topology.pairs {
+            if !self.comparers.iter().any(|(old, _)| Arc::ptr_eq(old, pair)) {
+                let guard = self.spawn(pair.clone().run());
+                self.comparers.push((pair.clone(), guard));
+            }
+        }
     }
 
     /// Lets one [`Restorer`] run for each source and destination that a binding connects.

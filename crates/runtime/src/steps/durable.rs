@@ -552,6 +552,8 @@ impl DurableState for StateTransaction {
     fn release_message(&mut self, encoded: &[u8]) {
         if let Some(held) = HeldMessage::decode(encoded, &self.topic) {
             self.emitted.push(Emission::Released(Box::new(held)));
+        } else {
+            warn!(event = "step_state_damaged", topic = %self.topic, "cannot read a message that a step has held back, so it is lost");
         }
     }
 }

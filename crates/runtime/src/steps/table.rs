@@ -22,7 +22,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bridge_core::codec::{ByteReader, DecodeError, put_long, put_varint};
-use bridge_core::{Bytes, Topic};
+use bridge_core::{Bytes, Topic, digest_of};
 use foldhash::fast::RandomState;
 
 use self::delta::DeltaEncoder;
@@ -56,6 +56,8 @@ pub(crate) struct DurableTable {
     /// The timers, sorted by the earliest time at which each can expire. Restarting a timer does
     /// not update this time, so it may expire later.
     places: BTreeSet<(Duration, TableKey)>,
+    /// The keys by the digests of their topics. It is built for the first [`Self::delete_topic`].
+    by_topic: Option<BTreeSet<(u64, TableKey)>>,
     /// The keys that have changed since the last record, each with the value that the records give it.
     changed: HashMap<TableKey, Option<Bytes>, RandomState>,
     /// The messages that have changed the state, by the name of each step.
@@ -91,6 +93,10 @@ impl SavedValue {
     pub(super) fn size(&self, key: &[u8]) -> u64 {
         KEY_OVERHEAD + (key.len() + self.value.len() + self.topic.as_str().len()) as u64
     }
+
+    fn index_entry(&self, key: &TableKey) -> (u64, TableKey) {
+        (digest_of(self.topic.as_str().as_bytes()), key.clone())
+    }
 }
 
 impl DurableTable {
@@ -98,6 +104,7 @@ impl DurableTable {
         Self {
             entries: HashMap::default(),
             places: BTreeSet::new(),
+            by_topic: None,
             changed: HashMap::default(),
             seen: BTreeMap::new(),
             clock: Duration::ZERO,
@@ -166,6 +173,12 @@ impl DurableTable {
         let (key, old) = old.map_or((key, None), |(key, old)| (key, Some(old)));
         let old_size = old.as_ref().map_or(0, |old| old.saved.size(&key));
         self.resize(old_size, saved.size(&key));
+        if let Some(index) = &mut self.by_topic {
+            if let Some(old) = &old {
+                index.remove(&old.saved.index_entry(&key));
+            }
+            index.insert(saved.index_entry(&key));
+        }
         let before = old.and_then(|old| old.place);
         let place = timer.map(|timer| timer.expires.min(before.unwrap_or(timer.expires)));
         if place != before {
@@ -184,6 +197,9 @@ impl DurableTable {
     fn remove(&mut self, key: &[u8]) -> Option<TableKey> {
         let (key, old) = self.entries.remove_entry(key)?;
         self.resize(old.saved.size(&key), 0);
+        if let Some(index) = &mut self.by_topic {
+            index.remove(&old.saved.index_entry(&key));
+        }
         (old.place).inspect(|at| _ = self.places.remove(&(*at, key.clone())));
         Some(key)
     }
@@ -207,10 +223,14 @@ impl DurableTable {
 
     /// Deletes the keys of a step that a message of `topic` has saved last.
     pub(super) fn delete_topic(&mut self, step: &[u8], topic: &Topic) {
-        let own = self
-            .iter()
-            .filter(|(key, saved)| saved.topic == *topic && key.starts_with(step));
-        let keys: Vec<_> = own.map(|(key, _)| key.clone()).collect();
+        let index = self.by_topic.get_or_insert_with(|| {
+            let entries = self.entries.iter();
+            entries.map(|(key, it)| it.saved.index_entry(key)).collect()
+        });
+        let digest = digest_of(topic.as_str().as_bytes());
+        let from_first = index.range((digest, TableKey::from(step))..);
+        let own = from_first.take_while(|(it, key)| *it == digest && key.starts_with(step));
+        let keys: Vec<_> = own.map(|(_, key)| key.clone()).collect();
         for key in &keys {
             self.delete(key);
         }

@@ -36,6 +36,7 @@ pub(crate) struct RuntimeMetrics {
     source_unrouted: IntCounterVec,
     source_replays_skipped: IntCounterVec,
     source_unsettled_bytes: IntGaugeVec,
+    source_comparing: IntGaugeVec,
     received: IntCounterVec,
     delivered: IntCounterVec,
     publish: IntCounterVec,
@@ -130,6 +131,11 @@ impl RuntimeMetrics {
             source_unsettled_bytes: gauge(
                 "source_unsettled_bytes",
                 "Memory for received messages that have not settled.",
+                &["session"],
+            )?,
+            source_comparing: gauge(
+                "source_comparing",
+                "1 while a comparison of the retained messages of a two-way route is due or running.",
                 &["session"],
             )?,
             received: counter(
@@ -338,7 +344,7 @@ impl RuntimeMetrics {
         counters.chain(gauges).chain(histograms).collect()
     }
 
-    fn by_kind(&self) -> ([&IntCounterVec; 26], [&IntGaugeVec; 16], [&HistogramVec; 2]) {
+    fn by_kind(&self) -> ([&IntCounterVec; 26], [&IntGaugeVec; 17], [&HistogramVec; 2]) {
         let [step_dropped, step_merged, step_added, step_failed] = &self.steps;
         let counters = [
             &self.source_received,
@@ -370,6 +376,7 @@ impl RuntimeMetrics {
         ];
         let gauges = [
             &self.source_unsettled_bytes,
+            &self.source_comparing,
             &self.queue_depth,
             &self.queue_bytes,
             &self.queue_blocked,
@@ -452,6 +459,13 @@ impl RuntimeMetrics {
         self.source_unsettled_bytes
             .with_label_values(&[session.as_str()])
             .set(signed(bytes));
+    }
+
+    /// Sets whether the retained messages of a session have yet to be compared.
+    pub(crate) fn set_comparing(&self, session: &Name, is_comparing: bool) {
+        self.source_comparing
+            .with_label_values(&[session.as_str()])
+            .set(is_comparing.into());
     }
 
     /// Sets how many keys the steps remember, and how many they have forgotten so far.

@@ -100,11 +100,27 @@ pub(super) fn read<'a>(
             session.two_way = true;
         }
     }
+    mark_mirrored(&routes, sessions);
     warn_of_save_intervals(&routes, sessions);
     PendingRoutes {
         routes,
         opposite,
         topic_matches,
+    }
+}
+
+/// Sets [`is_mirrored`](bridge_transport_kit::SessionSection::is_mirrored).
+fn mark_mirrored(routes: &[PendingRoute<'_>], sessions: &mut SessionTable<'_>) {
+    let mut sources = BTreeMap::new();
+    for PendingRoute { spec, .. } in routes {
+        for source in spec.sources() {
+            *sources.entry(source).or_insert(true) &= spec.only_mirrors();
+        }
+    }
+    for (name, is_mirrored) in sources {
+        if let Some(session) = sessions.get_mut(name) {
+            session.is_mirrored = is_mirrored;
+        }
     }
 }
 
@@ -124,7 +140,7 @@ fn warn_of_save_intervals(routes: &[PendingRoute<'_>], sessions: &mut SessionTab
         {
             session.section.key("save_interval").warn(
                 "`save_interval` repairs only one-way routes, and all routes to this session are two-way",
-                "remove it; after a crash of this broker, run `mqtt-bridge resync` for the direction to it",
+                "remove it; the bridge compares the two brokers after each lost connection",
             );
         }
     }

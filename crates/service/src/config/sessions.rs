@@ -119,6 +119,7 @@ impl<'a> SessionTable<'a> {
                 sources: Vec::new(),
                 published_qos: None,
                 two_way: false,
+                is_mirrored: false,
             };
             sessions.push((transport, session));
         }

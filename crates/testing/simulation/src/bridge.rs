@@ -317,6 +317,7 @@ impl Bridge {
             )
         });
         let mut source = session(SOURCE, READER, plan.source_protocol);
+        source.bridge_bit = plan.has_states() && plan.source_protocol == ProtocolLevel::V311;
         if let Ok(most) = plan.receive_maximum.try_into() {
             source.receive_maximum = most;
         }

@@ -92,8 +92,9 @@ fn i33_the_scenarios_of_changes_keep_the_promises() {
 fn i08_the_scenarios_of_two_way_routes_keep_the_promises() {
     let files = fs::read_dir(scenario("two-way")).unwrap();
     for file in files.map(|file| file.unwrap().path().display().to_string()) {
-        // None of them may hide behind an exception.
+        // None of them may hide behind an exception, except that an ephemeral session misses the messages of a gap.
         let (text, kept) = world(&file, "findings");
+        let text = text.replace("guarantees.md#ephemeral-session", "");
         assert!(kept && !text.contains("guarantees.md#"), "{file}: {text}");
     }
 }

@@ -209,9 +209,8 @@ fn note_sys_topics(route: &ImportedRoute<'_>, notes: &mut ImportNotes) {
 }
 
 impl ImportedRoute<'_> {
-    /// Whether the route asks for the retained messages with each connection, as Mosquitto does. On a
-    /// two-way route, a broker that has crashed could then set the other one back to its last save. With QoS 0
-    /// that is the smaller risk: else no value of an outage would ever cross.
+    /// Whether the route asks for the retained messages with each connection, as Mosquitto does. A two-way route
+    /// compares its brokers anyway. With QoS 0, nothing else brings the messages of an outage, so it does so at once.
     const fn always_replays(&self) -> bool {
         self.qos == 0 || !self.is_two_way
     }
@@ -220,19 +219,8 @@ impl ImportedRoute<'_> {
     pub(crate) fn note_limits(&self, is_clean: bool, notes: &mut ImportNotes) {
         for (filter, Directive { line, .. }) in self.filters.iter().zip(&self.lines) {
             if self.is_two_way && is_clean {
-                let text = "on a two-way route with `cleansession true`, the older retained message can come back if a topic \
-                            changes while the bridge is stopped; remove `session_mode` if the remote broker keeps sessions";
-                notes.limit(line, text);
-            }
-            if self.is_two_way {
-                let text = "on a two-way route, the retained messages that the bridge sends again to a broker without its session \
-                            can replace one that is published there at the same time; to prevent that, set `restore_retained: false`";
-                notes.limit(line, text);
-            }
-            if !self.always_replays() {
-                let text = "on a two-way route, a retained message that is published with QoS 0 while the bridge is \
-                            not connected to its broker may not cross; publish it with QoS 1, or set \
-                            `from.retained_replays: always`";
+                let text = "on a two-way route with `cleansession true`, a retained message can come back if it is deleted \
+                            while the bridge is not connected; remove `session_mode` if the remote broker keeps sessions";
                 notes.limit(line, text);
             }
             if self.qos == 0 && self.direction != TopicDirection::In {

@@ -413,11 +413,6 @@ fn each_way_to_do_worse_is_named_only_where_it_applies() {
         ),
         ("matches no `topic`", "topic t both", "topic t"),
         ("their order", "topic a\ntopic b out 1", "topic a\ntopic b"),
-        (
-            "may not cross",
-            "topic t in 1\ntopic t out 1",
-            "topic t both",
-        ),
         ("`r` itself", "topic # both 1 l/ r/", "topic # out 1 l/ r/"),
         (
             "fall back",

@@ -60,8 +60,22 @@ struct ConnectContext {
 #[derive(Debug)]
 struct BrokerState {
     resolver: Resolver,
-    /// Whether a CONNECT to this broker has the bridge bit.
-    bridge_bit: bool,
+    bridge_bit: BridgeBit,
+}
+
+/// Whether a CONNECT to one broker has the bridge bit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum BridgeBit {
+    /// The broker has not answered a CONNECT with the bit yet.
+    Untried,
+    Accepted,
+    /// The broker has closed one connection without an answer, which can have any cause.
+    Unanswered,
+    /// It has done that again. One attempt without the bit shows whether that was why.
+    Suspected,
+    /// That attempt has worked. It may have been luck, so the next connection begins with the bit again.
+    Avoided,
+    Off,
 }
 
 /// Why a session should reconnect.
@@ -102,7 +116,11 @@ impl BrokerConnector {
         let states: Vec<_> = brokers
             .map(|_| BrokerState {
                 resolver: Resolver::default(),
-                bridge_bit: config.bridge_bit,
+                bridge_bit: if config.bridge_bit {
+                    BridgeBit::Untried
+                } else {
+                    BridgeBit::Off
+                },
             })
             .collect();
         Self {
@@ -198,17 +216,40 @@ impl BrokerConnector {
     /// Whether the next CONNECT has the bridge bit.
     pub(crate) fn sets_bridge_bit(&self) -> bool {
         let state = self.states.get(self.failover.at());
-        state.is_some_and(|state| state.bridge_bit)
+        state.is_some_and(|it| {
+            matches!(
+                it.bridge_bit,
+                BridgeBit::Untried | BridgeBit::Unanswered | BridgeBit::Accepted
+            )
+        })
     }
 
     /// Gives up the bridge bit at the current broker, if it was refused and the configuration allows
     /// this. Returns whether the session should try again at once.
     pub(crate) fn falls_back(&mut self, reason: &DisconnectReason) -> bool {
-        let state = self.states.get_mut(self.failover.at());
-        let falls_back = self.context.config.bridge_bit_fallback
-            && reason.refuses_version()
-            && state.is_some_and(|state| std::mem::take(&mut state.bridge_bit));
-        if falls_back {
+        if !self.context.config.bridge_bit_fallback {
+            return false;
+        }
+        let had_bit = self.sets_bridge_bit();
+        self.change_bridge_bit(|bit| match bit {
+            BridgeBit::Suspected | BridgeBit::Avoided => BridgeBit::Unanswered,
+            _ if reason.refuses_version() => BridgeBit::Off,
+            BridgeBit::Untried if reason.may_refuse_version() => BridgeBit::Unanswered,
+            BridgeBit::Unanswered if reason.may_refuse_version() => BridgeBit::Suspected,
+            same => same,
+        });
+        had_bit && !self.sets_bridge_bit()
+    }
+
+    fn change_bridge_bit(&mut self, change: impl FnOnce(BridgeBit) -> BridgeBit) {
+        let Some(state) = self.states.get_mut(self.failover.at()) else {
+            return;
+        };
+        let before = state.bridge_bit;
+        state.bridge_bit = change(before);
+        if before != state.bridge_bit
+            && matches!(state.bridge_bit, BridgeBit::Avoided | BridgeBit::Off)
+        {
             warn!(
                 event = "bridge_bit_refused",
                 session = %self.context.config.name,
@@ -217,11 +258,15 @@ impl BrokerConnector {
                  broker lose their retain flag, and those of a two-way route come back once"
             );
         }
-        falls_back
     }
 
     /// Records that the session is connected.
     pub(crate) fn connected(&mut self) {
+        self.change_bridge_bit(|bit| match bit {
+            BridgeBit::Untried | BridgeBit::Unanswered | BridgeBit::Accepted => BridgeBit::Accepted,
+            BridgeBit::Suspected | BridgeBit::Avoided => BridgeBit::Avoided,
+            BridgeBit::Off => BridgeBit::Off,
+        });
         let now = self.context.clock.monotonic();
         self.failover.connected(now);
     }
@@ -240,6 +285,10 @@ impl BrokerConnector {
         cause: CloseCause,
         has_worked: bool,
     ) {
+        self.change_bridge_bit(|bit| match bit {
+            BridgeBit::Avoided => BridgeBit::Unanswered,
+            same => same,
+        });
         let stays = match disconnect_reason {
             DisconnectReason::Closed | DisconnectReason::SteppedDown => true,
             // Another client would also take over the session at another broker, and a refused

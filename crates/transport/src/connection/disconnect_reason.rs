@@ -195,6 +195,11 @@ impl DisconnectReason {
         matches!(self, Self::Refused((code, _)) if code.get() == 0x84)
     }
 
+    /// Whether a broker may refuse a version in this way.
+    pub(crate) const fn may_refuse_version(&self) -> bool {
+        self.refuses_version() || matches!(self, Self::ClosedUnanswered)
+    }
+
     /// Whether the broker said that another client has taken over the session.
     pub(crate) fn is_takeover(&self) -> bool {
         matches!(self, Self::Disconnected((code, _)) if code.rule().closing == DisconnectClass::TakenOver)

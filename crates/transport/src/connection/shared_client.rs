@@ -11,6 +11,7 @@ use bridge_core::{
     AckPacket, Answer, Clock, Confirmation, Message, Reply, SourceExchange, Subscription,
 };
 use bridge_mqtt::{Ack, AckKind, Client, PublishResult, RetainHandling, SubAck, Timeouts};
+use bridge_retained::{RecentWrites, RetainedWrite};
 use bridge_transport_kit::ReconnectDelay;
 use futures_util::task::AtomicWaker;
 use parking_lot::{Mutex, MutexGuard};
@@ -20,7 +21,6 @@ use tokio::time::timeout;
 use super::rate_limiter::RateLimiter;
 use crate::SessionConfig;
 use crate::retained::echoes::{RetainedOffer, TwoWayTopics};
-use crate::retained::recent_writes::{RecentWrites, RetainedWrite};
 use crate::stats::Counters;
 
 /// One client of a broker, over all of its connections.

@@ -24,6 +24,7 @@ use super::turns::TurnQueue;
 use crate::Protocol;
 use crate::connection::{RecordedOffer, ResponseSlot, SharedClient, answer_of};
 use crate::retained::echoes::{RetainedOffer, SessionRecords};
+use crate::retained::observers::Repair;
 
 /// The lane counts ages in whole milliseconds. It has to agree that a message has expired, or it would
 /// offer that message again behind newer ones.
@@ -59,6 +60,7 @@ struct AdaptedMessage {
     properties_lost: bool,
     /// Set for a retained message on a two-way topic.
     offer: Option<RetainedOffer>,
+    repair: Option<Repair>,
 }
 
 /// Tells the callers that their messages were not sent, because the sink cannot send now.
@@ -257,6 +259,11 @@ impl PublishHandle {
     ) -> Option<AdaptedMessage> {
         let (config, reply) = (&shared.config, publication.reply);
         let mut message = publication.outgoing.message;
+        let repair = Repair::take_from(&mut message);
+        if (repair.as_ref()).is_some_and(|it| !shared.two_way().permits(it, &message.topic)) {
+            reply.send(Ok(Answer::Skipped));
+            return None;
+        }
         let mut properties_lost =
             config.protocol == Protocol::V311 && message.properties != Properties::default();
         if properties_lost {
@@ -290,6 +297,7 @@ impl PublishHandle {
             given_up,
             properties_lost,
             offer,
+            repair,
         })
     }
 
@@ -345,6 +353,12 @@ impl PublishHandle {
                     continue;
                 };
                 let message = &next.message;
+                // A client may have written the topic while the repair has waited for its record.
+                let is_outdated = |it| !shared.two_way().permits(it, &message.topic);
+                if next.repair.as_ref().is_some_and(is_outdated) {
+                    next.reply.send(Ok(Answer::Skipped));
+                    continue;
+                }
                 let retained = next.record_sending(shared, now).map(Box::new);
                 if self.limits.maximum_qos == QoS::ExactlyOnce {
                     client.prepare(message, shared.config.sends_qos_2, now);

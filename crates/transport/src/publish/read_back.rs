@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bridge_core::{Message, QoS, RetainedKey, Subscription, Topic, TopicFilter, digest_of};
 use bridge_mqtt::RetainHandling;
+use bridge_retained::{ReadBackResult, RecentWrites, RetainedWrite};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
@@ -14,7 +15,6 @@ use tokio::time::{sleep, timeout};
 use crate::SessionConfig;
 use crate::connection::{MAX_FILTERS_PER_REQUEST, SharedClient};
 use crate::retained::echoes::SessionRecords;
-use crate::retained::recent_writes::{ReadBackResult, RecentWrites, RetainedWrite};
 
 /// How long a new connection waits for the messages, before it publishes.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);

@@ -171,6 +171,7 @@ impl DeliveryHandler {
                 receipt.settled();
                 return None;
             }
+            OneWayDecision::Replay(replay) => return Some((Some(replay), receipt)),
             OneWayDecision::Forward(Some(record)) => receipt = record.follow(receipt),
             OneWayDecision::Forward(None) => {}
         }
@@ -178,6 +179,11 @@ impl DeliveryHandler {
         match passage {
             ForwardDecision::Echo => {
                 self.session.counters.echoes.add(1);
+                receipt.settled();
+                None
+            }
+            ForwardDecision::Compared => {
+                self.subscriptions.subscriber().known_replay();
                 receipt.settled();
                 None
             }
@@ -227,6 +233,7 @@ impl MessageHandler for DeliveryHandler {
     fn connected(&mut self, params: &ConnectionParams) {
         self.acks.connected();
         let has_records = !self.session.two_way().records().is_empty();
+        let has_records = has_records || self.subscriptions.one_way().has_records();
         self.session.two_way().connected();
         self.writer.connected(params);
         self.received_before = Some(self.acks.line.received_count());
@@ -355,6 +362,7 @@ impl MessageHandler for DeliveryHandler {
 impl Drop for DeliveryHandler {
     fn drop(&mut self) {
         let is_uncertain = self.has_sent_connect && self.received_before.is_none();
+        self.session.two_way().disconnected(is_uncertain);
         self.subscriptions
             .handle(SubscriberEvent::Disconnected { is_uncertain });
     }

@@ -27,6 +27,8 @@ use crate::session::{CloseReason, ConnectedBroker, MqttSession, SessionRole, onl
 
 /// How long a new connection waits for its subscriptions before it publishes.
 const SUBSCRIBE_FIRST: Duration = Duration::from_secs(2);
+/// How long a CONNECT waits for its record.
+const SAVE_TIMEOUT: Duration = Duration::from_secs(1);
 /// For how many seconds the broker keeps a persistent session that an ephemeral one has resumed.
 const INHERITED_EXPIRY: u32 = 3600;
 
@@ -123,8 +125,20 @@ impl ReaderRole {
         if !wanted.ordered.is_empty() {
             values_file::take_contested(&records, self.known_filters.store()).await;
         }
-        session.two_way().start();
+        records.missing_sessions().unanswered(records.clock.wall());
         self.has_records.store(true, Ordering::Relaxed);
+    }
+
+    /// Records that a CONNECT follows, whose answer may be lost with the sign of a missing session.
+    async fn record_connecting(&self) {
+        if !(self.reception.is_kept && self.subscriptions.wanted().has_two_way()) {
+            return;
+        }
+        let records = self.writer.0.two_way().records().clone();
+        if records.missing_sessions().connecting(records.clock.wall()) {
+            // A store that is away holds up no connection.
+            let _ = timeout(SAVE_TIMEOUT, records.all.saved()).await;
+        }
     }
 
     /// Subscribes, and completes when the connection has to be closed.
@@ -172,6 +186,7 @@ impl ReaderRole {
             endpoint: broker.endpoint.to_owned(),
             client_id: broker.client_id.to_owned(),
             connack: broker.connack.clone(),
+            has_bridge_bit: broker.has_bridge_bit,
             last_close: broker.last_close,
         });
         tokio::select! {
@@ -252,6 +267,7 @@ impl SessionRole for &ReaderRole {
         self.subscriptions.until_wanted(|it| !it.disconnects).await;
         // This may wait for the store, so it comes first: the filters can then be read too.
         self.load_records().await;
+        self.record_connecting().await;
         self.known_filters.load().await;
         let replaying = self.known_filters.replaying(&self.subscriptions.wanted());
         (self.subscriptions).handle(SubscriberEvent::ReplaysInherited(replaying));
@@ -264,6 +280,11 @@ impl SessionRole for &ReaderRole {
     }
 
     async fn work(&self, broker: ConnectedBroker<'_>) -> CloseReason {
+        let follows_refusal = broker.last_close.is_refusal();
+        self.writer
+            .0
+            .two_way()
+            .began(broker.endpoint, broker.connack, follows_refusal);
         let (answered, closed) = (
             self.subscriptions.next_announcement(),
             &self.reception.closed,

@@ -29,6 +29,7 @@ use bridge_core::{
     Backoff, ReasonCode, RetainedError, RetainedRequest, SourceState, Subscription, TopicFilter,
 };
 use bridge_mqtt::{ConnAck, Protocol, RetainHandling};
+use bridge_retained::ReplayRule;
 
 pub(super) use self::arrivals::ReceivedMessage;
 use self::fetching::{FetchJob, FetchStep, UnsettledFetch};
@@ -43,7 +44,6 @@ use super::values::fetched::Fetches;
 use super::values::replays::ReplayTracker;
 use crate::connection::close_cause::CloseCause;
 use crate::connection::{DisconnectReason, SubscribeError};
-use crate::retained::ReplayRule;
 use crate::{DesiredSubscriptions, SessionConfig};
 
 /// How long the PINGRESP may be late after very many retained messages. Mosquitto drops it if they
@@ -96,6 +96,8 @@ struct SubscriberConnection {
     job: Option<FetchJob>,
     /// The queued messages of a resumed session may still come before a SUBACK.
     is_resuming: bool,
+    /// They may still come behind it too.
+    may_have_backlog: bool,
     /// The session had records of retained topics when it connected, so it may leave out replays.
     had_records: bool,
     /// The broker has sent a subscription identifier.
@@ -104,6 +106,10 @@ struct SubscriberConnection {
     fetched_for_all: BTreeSet<TopicFilter>,
     /// A fetch has taken so long that the broker may have dropped published messages.
     was_slow: bool,
+    /// A comparison has fetched, and has not ended. A reconnect would interrupt it.
+    is_comparing: bool,
+    /// A new two-way subscription brings replays that look like new messages.
+    has_first_replays: bool,
     /// An [`SubscriberEvent::Changed`] has come since the last [`Action::Load`].
     must_load: bool,
     /// A refused UNSUBSCRIBE has been logged.
@@ -138,6 +144,7 @@ pub(super) struct BrokerFacts {
     pub(super) endpoint: String,
     pub(super) client_id: String,
     pub(super) connack: ConnAck,
+    pub(super) has_bridge_bit: bool,
     /// Why the connection before has ended.
     pub(super) last_close: CloseCause,
 }
@@ -219,6 +226,8 @@ pub(super) enum SubscriberEvent {
     Timer(SubscriberTimer),
     /// Somebody asks for retained messages. The id is from [`Subscriber::new_id`].
     Request(FetchId, RetainedRequest),
+    /// See [`RetainedSource::end_comparison`](bridge_core::RetainedSource::end_comparison).
+    ComparisonEnded,
     /// A message of this fetch has settled, or was given up.
     Settled { fetch: FetchId, is_left: bool },
 }
@@ -242,10 +251,12 @@ pub(super) enum Effect {
     ExpectReplays(TopicFilter, ReplayRule),
     /// These replays have all come.
     EndReplays,
-    /// The SUBSCRIBE of a fetch is being sent.
-    BeginFetch,
-    /// A fetch has overflowed the broker, or a resync has succeeded.
-    Overflowed(bool),
+    /// The replays of a new subscription or of a comparison have most likely come.
+    EndCauses,
+    /// A fetch has overflowed the broker.
+    Overflowed,
+    /// A resync has fetched all retained messages.
+    Resynced,
     /// The numbers of refused and of downgraded subscriptions.
     CountStatus(usize, usize),
     /// The broker has lost the session.
@@ -400,6 +411,10 @@ impl SubscriberMachine {
             SubscriberEvent::Changed => self.changed(),
             SubscriberEvent::Timer(timer) => self.timer(timer),
             SubscriberEvent::Request(id, request) => self.request(id, request),
+            SubscriberEvent::ComparisonEnded => {
+                self.connection.is_comparing = false;
+                false
+            }
             SubscriberEvent::Settled { fetch, is_left } => self.settled(fetch, is_left),
             result => self.complete(result),
         };
@@ -431,9 +446,9 @@ impl SubscriberMachine {
         self.has_stale
     }
 
-    /// Whether the broker of this connection can tell a fetched message from a new one.
-    pub(super) const fn can_fetch(&self) -> bool {
-        self.connection.ledger.can_fetch()
+    /// Whether the broker of this connection can send its retained messages so that only the changes are forwarded.
+    pub(super) const fn can_catch_up(&self) -> bool {
+        self.connection.ledger.can_fetch() || self.connection.ledger.has_bridge_bit
     }
 
     /// Whether a SUBSCRIBE has no answer yet, or was refused.
@@ -482,6 +497,9 @@ impl SubscriberMachine {
         let LineFacts { now, random, .. } = self.line;
         (self.planner).connected(&broker.endpoint, broker.last_close, now, random);
         self.planner.session_began(broker.connack.session_present);
+        let is_v311 = self.config.protocol == Protocol::V311;
+        (self.tracker).set_flag_is_proof(is_v311 && !broker.has_bridge_bit);
+        self.connection.ledger.has_bridge_bit = is_v311 && broker.has_bridge_bit;
         self.connection.broker = Some(broker);
         self.then([SubscribeStep::Load.into()]);
         true
@@ -635,6 +653,7 @@ impl SubscriberMachine {
         // When its output buffer is full, Mosquitto drops published messages and then waits for their
         // acknowledgements. Only a new connection brings them again. It must not cause the next fetch.
         if round.first_fetch.is_none()
+            && !self.connection.is_comparing
             && std::mem::take(&mut self.connection.was_slow)
             && round.wanted.always_replayed.is_empty()
         {
@@ -691,10 +710,13 @@ impl SubscriberConnection {
             round: SubscribeRound::default(),
             job: None,
             is_resuming: resumed,
+            may_have_backlog: resumed,
             had_records: false,
             has_seen_identifier: false,
             fetched_for_all: BTreeSet::new(),
             was_slow: false,
+            is_comparing: false,
+            has_first_replays: false,
             must_load: false,
             logged_refusal: false,
             has_subscribed: false,

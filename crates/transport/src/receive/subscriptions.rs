@@ -11,7 +11,9 @@ use std::time::Duration;
 
 use bridge_core::{
     Acknowledge, Backoff, BoxFuture, Receipt, RetainedError, RetainedRequest, SourceState,
+    TwoWayEvent,
 };
+use bridge_retained::USUAL_QUEUE_LIMIT;
 use futures_util::future::OptionFuture;
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
 use tokio::sync::{Notify, oneshot, watch};
@@ -24,7 +26,6 @@ use super::subscriber::{
     Action, Effect, FetchId, IdleWait, LineFacts, PING_TIMEOUT, SubscriberEvent, SubscriberMachine,
     SubscriberTimer,
 };
-use super::values::replays::USUAL_QUEUE_LIMIT;
 use crate::DesiredSubscriptions;
 use crate::connection::{DisconnectReason, SubscribeError, SubscribeResponse};
 use crate::link::Observable;
@@ -218,8 +219,12 @@ impl SubscriberShell {
                     self.writer.two_way().expect_replays(&filter, rule);
                 }
                 Effect::EndReplays => self.writer.two_way().end_replays(),
-                Effect::BeginFetch => self.writer.two_way().begin_fetch(),
-                Effect::Overflowed(has_overflowed) => self.one_way().set_overflowed(has_overflowed),
+                Effect::EndCauses => self.writer.two_way().end_causes(),
+                Effect::Overflowed => self.one_way().set_overflowed(true),
+                Effect::Resynced => {
+                    self.one_way().set_overflowed(false);
+                    (self.writer.two_way().observers).notify(TwoWayEvent::Resynced);
+                }
                 Effect::CountStatus(refused, downgraded) => {
                     counters.refused_subscriptions.set(count(refused));
                     counters.downgraded_subscriptions.set(count(downgraded));

@@ -1,4 +1,4 @@
-//! Applies the [rules](super::rules) to the messages of one session.
+//! Applies the [rules](TwoWayValue) to the messages of one session.
 //!
 //! No Local does not apply to the retained messages that a broker sends for a new subscription. So
 //! the broker would return the retained messages that the bridge has published there, and they
@@ -11,14 +11,18 @@ mod tests;
 use std::sync::Arc;
 
 use bridge_core::{
-    Acknowledge, BindingKey, Clock, FilterTrie, Message, OfferState, OneWayState, Receipt,
-    RecordSequence, RetainedDigest, RetainedKey, RetainedOrigin, RetainedRecords, RetainedReplay,
-    Timestamp, TopicFilter, TwoWayState, short_digest_of,
+    Acknowledge, BindingKey, Clock, FilterTrie, Message, OfferState, OneWayState, QoS, Receipt,
+    RetainedDigest, RetainedKey, RetainedOrigin, RetainedRecords, RetainedReplay, Topic,
+    TopicFilter, TwoWayEvent, TwoWayState, short_digest_of,
+};
+use bridge_mqtt::ConnAck;
+use bridge_retained::{
+    MissingSessions, Provenance, ReplayCause, ReplayRule, ReplayWindow, TwoWayValue,
+    forget_replaced,
 };
 
 use super::marks::EchoMarks;
-use super::rules::{Provenance, TwoWayValue, forget_replaced};
-use super::window::{ReplayRule, ReplayWindow};
+use super::observers::{Observers, Repair};
 use crate::DesiredSubscriptions;
 
 /// The two-way topics of one session.
@@ -27,18 +31,19 @@ pub(crate) struct TwoWayTopics {
     records: SessionRecords,
     /// The digests of the audiences of the two-way subscriptions.
     audiences: FilterTrie<u32>,
-    /// The digests of the [partners](DesiredSubscriptions::partners).
-    partners: FilterTrie<u32>,
+    /// See [`DesiredSubscriptions::paired`].
+    paired: FilterTrie<()>,
     ordered: FilterTrie<()>,
     ordered_bindings: Arc<[BindingKey]>,
     marks: EchoMarks,
     window: ReplayWindow,
     /// Another replica uses the session too, and this one does not see its records.
     has_foreign_records: bool,
-    /// The changes of the records up to this one are from before this process began to use the session.
-    started: RecordSequence,
-    /// The latest change of the records when the latest fetch was sent.
-    fetch_sent: RecordSequence,
+    /// The broker of the latest connection.
+    endpoint: Option<String>,
+    /// Whether the session has a two-way route.
+    is_used: bool,
+    pub(crate) observers: Observers,
 }
 
 /// The records of one session.
@@ -66,6 +71,8 @@ pub(crate) enum ArrivalPath {
         replay: Option<RetainedReplay>,
         /// Whether the broker has set DUP.
         is_repeated: bool,
+        /// It is the first message of its topic behind a SUBSCRIBE. It is this replay if the bindings have it already.
+        if_unchanged: Option<RetainedReplay>,
     },
     /// On the subscription of a fetch.
     Fetched(RetainedReplay, ReplayRule),
@@ -76,6 +83,8 @@ pub(crate) enum ArrivalPath {
 pub(crate) enum ForwardDecision {
     /// It is the echo of a message that the session has published, and is dropped.
     Echo,
+    /// A comparison has asked for it, and no binding needs it.
+    Compared,
     /// It is the replay of a known message, and only these bindings get it. There may be none.
     Known(RetainedReplay),
     /// It goes to the routes. The record of a two-way topic has to learn when it has settled.
@@ -98,6 +107,21 @@ struct RecordedReceipt {
     waits_for_save: bool,
 }
 
+// === impl ArrivalPath ===
+
+impl ArrivalPath {
+    /// The replay that a message of this `qos` is, if all bindings have it already and its record has a say in that.
+    pub(super) fn requested_replay(&self, qos: QoS) -> Option<RetainedReplay> {
+        match self {
+            Self::Fetched(replay, _) if replay.written_since.is_some() => Some(replay.clone()),
+            Self::Fetched(..) => None,
+            Self::Regular { if_unchanged, .. } => {
+                (if_unchanged.clone()).map(|replay| RetainedReplay { qos, ..replay })
+            }
+        }
+    }
+}
+
 // === impl TwoWayTopics ===
 
 impl TwoWayTopics {
@@ -106,13 +130,14 @@ impl TwoWayTopics {
             has_foreign_records: is_exclusive && !records.all.is_shared(),
             records,
             audiences: FilterTrie::default(),
-            partners: FilterTrie::default(),
+            paired: FilterTrie::default(),
             ordered: FilterTrie::default(),
             ordered_bindings: Arc::default(),
             marks: EchoMarks::new(client_id),
             window: ReplayWindow::default(),
-            started: RecordSequence::default(),
-            fetch_sent: RecordSequence::default(),
+            endpoint: None,
+            is_used: false,
+            observers: Observers::default(),
         }
     }
 
@@ -126,22 +151,46 @@ impl TwoWayTopics {
         let two_way = (wanted.subscriptions.iter()).filter(|it| wanted.is_two_way(it));
         let audience = |filter: &TopicFilter| digest(&wanted.audience(filter.as_str()));
         self.audiences = (two_way.map(|it| (&it.filter, audience(&it.filter)))).collect();
-        let partners = wanted.partners.iter();
-        self.partners = partners.map(|(filter, it)| (filter, digest(it))).collect();
+        self.paired = wanted.paired.iter().map(|filter| (filter, ())).collect();
         self.ordered = wanted.ordered.iter().map(|filter| (filter, ())).collect();
         self.ordered_bindings = Arc::clone(&wanted.ordered_bindings);
         self.marks.set_wanted(wanted);
-        if wanted.has_two_way() {
+        self.is_used = wanted.has_two_way();
+        if self.is_used {
             self.records.all.request_reserve();
         }
     }
 
-    /// This process begins to use the session, and has read the records.
-    pub(crate) fn start(&mut self) {
-        // The replica that had the session may still write the changes that it has made until now.
-        let before =
-            Timestamp::from_millis(self.records.clock.wall().as_millis().saturating_sub(1));
-        self.started = self.records.all.latest().max(RecordSequence::at(before));
+    /// A connection is about to subscribe and to publish.
+    pub(crate) fn began(&mut self, endpoint: &str, connack: &ConnAck, follows_refusal: bool) {
+        let before = self.endpoint.replace(endpoint.to_owned());
+        let has_session = connack.session_present && before.is_none_or(|it| it == endpoint);
+        if self.is_used {
+            let now = self.records.clock.wall();
+            self.records.missing_sessions().connected(has_session, now);
+        }
+        let after_refusal = has_session && follows_refusal;
+        if after_refusal {
+            // The lane repeats the other unanswered messages. A comparison must not repeat the refused one.
+            let SessionRecords { all, session, .. } = &self.records;
+            for key in all.find(*session, |it| it.two_way.offer == OfferState::Open) {
+                self.records
+                    .update(key, |state| state.offer = OfferState::Closed);
+            }
+        }
+        self.observers.notify(TwoWayEvent::Connected {
+            after_refusal,
+            has_session,
+        });
+    }
+
+    /// A connection has ended, or an attempt. `is_unanswered` says that its CONNECT has had no CONNACK.
+    pub(crate) fn disconnected(&self, is_unanswered: bool) {
+        if is_unanswered {
+            let now = self.records.clock.wall();
+            self.records.missing_sessions().unanswered(now);
+        }
+        self.observers.notify(TwoWayEvent::Disconnected);
     }
 
     /// A connection begins. The messages of the last one may not have arrived, so no echo of them is expected.
@@ -169,9 +218,18 @@ impl TwoWayTopics {
         }
     }
 
-    /// The SUBSCRIBE of a fetch is being sent.
-    pub(crate) fn begin_fetch(&mut self) {
-        self.fetch_sent = self.records.all.latest();
+    /// See [`ReplayWindow::end_causes`].
+    pub(crate) fn end_causes(&mut self) {
+        self.window.end_causes();
+    }
+
+    /// Whether the comparison of a repair still holds, so that it may be published to `topic`. Only a two-way topic
+    /// has repairs: on another one, the property comes from a sender.
+    pub(crate) fn permits(&self, repair: &Repair, topic: &Topic) -> bool {
+        let is_one_way =
+            self.audiences.matching(topic).is_empty() && self.paired.matching(topic).is_empty();
+        let key = RetainedKey::in_session(self.records.session, topic);
+        is_one_way || self.observers.permit(repair, key)
     }
 
     /// Marks and records a message. A recorded one may be published when its record is saved.
@@ -221,6 +279,8 @@ impl TwoWayTopics {
         arrival: ArrivalPath,
     ) -> ForwardDecision {
         let is_marked = self.marks.unmark(message);
+        // Only a comparison of this process may call a message a repair.
+        Repair::take_from(message);
         let Some(value) = self.value(message) else {
             self.records.forget(message);
             return match arrival {
@@ -231,19 +291,20 @@ impl TwoWayTopics {
         };
         match arrival {
             ArrivalPath::Fetched(replay, rule) => {
-                let provenance = self.provenance_of_fetched(value);
+                let provenance = value.provenance(self.records.state(value.key));
                 self.pass(message, value, Some(replay), provenance, &rule)
             }
             ArrivalPath::Regular {
                 replay,
                 is_repeated,
+                ..
             } => self.receive_regular(message, value, replay, [is_marked, is_repeated]),
         }
     }
 
     fn receive_regular(
         &mut self,
-        message: &Message,
+        message: &mut Message,
         value: TwoWayValue,
         replay: Option<RetainedReplay>,
         [is_marked, is_repeated]: [bool; 2],
@@ -257,89 +318,104 @@ impl TwoWayTopics {
             return if is_marked {
                 self.receive_echo(message, value)
             } else {
-                self.forward(value, replay)
+                self.forward_new(message, value, replay)
             };
         };
-        let provenance = match value.provenance(expected.earlier.unwrap_or(present)) {
+        let (rule, state) = (&expected.rule, expected.earlier.unwrap_or(present));
+        let provenance = match value.provenance(state) {
             Provenance::Own if value.provenance(present) != Provenance::Own => Provenance::Outdated,
-            Provenance::Outdated if self.is_abandoned(value) => Provenance::Own,
             provenance => provenance,
         };
-        // A replay has the mark too. It is needed only in a restore, or by a new partner.
-        let is_needed = expected.earlier.is_none()
-            && (expected.rule.own_receivers.is_some() || present.origin == RetainedOrigin::Bridge);
-        if is_marked && provenance == Provenance::Unknown && !is_needed {
+        // A replay has the mark too. It is needed only if somebody has asked for it.
+        let is_asked_for = expected.earlier.is_none()
+            && (rule.own_receivers.is_some() || matches!(rule.cause, ReplayCause::Comparison(_)));
+        if is_marked && provenance == Provenance::Unknown && !is_asked_for {
             return self.receive_echo(message, value);
         }
         self.window.arrived(&expected, value);
-        self.pass(message, value, replay, provenance, &expected.rule)
+        let is_replay = provenance != Provenance::Unknown
+            || is_marked
+            || replay.is_some()
+            || rule.is_resync
+            || value.is_left_to_comparison(state, &rule.cause);
+        if is_replay {
+            self.pass(message, value, replay, provenance, rule)
+        } else {
+            self.forward_new(message, value, replay)
+        }
     }
 
     fn receive_echo(&mut self, echo: &Message, value: TwoWayValue) -> ForwardDecision {
         if !(self.is_contested(value) && value.is_needed_echo(self.records.state(value.key))) {
             return ForwardDecision::Echo;
         }
-        let bindings = Some(Arc::clone(&self.ordered_bindings));
-        let replay = RetainedReplay::new(bindings, echo.qos);
+        self.observers.written(&echo.topic, value.key, false);
+        let replay = crossing(Some(Arc::clone(&self.ordered_bindings)), echo.qos);
         ForwardDecision::Forward(Some(replay), Some(self.record_arrival(value, true)))
     }
 
-    /// A fetched message is certainly a replay, so it can be outdated even if the record does not name its payload.
-    fn provenance_of_fetched(&self, value: TwoWayValue) -> Provenance {
-        let record = self.records.all.get(value.key).unwrap_or_default();
-        let mut state = record.two_way;
-        if record.sequence <= self.fetch_sent {
-            forget_replaced(&mut state);
-        }
-        let is_abandoned = self.is_abandoned(value);
-        let is_replaced = match state.offer {
-            OfferState::Open | OfferState::SeveralOpen => !is_abandoned,
-            OfferState::Accepted | OfferState::SeveralAccepted => true,
-            OfferState::Closed => {
-                state.origin == RetainedOrigin::Bridge
-                    && state.payload != Some(value.payload)
-                    && record.sequence > self.fetch_sent
-            }
-        };
-        match value.provenance(state) {
-            Provenance::Unknown if is_replaced && !state.is_contested => Provenance::Outdated,
-            Provenance::Outdated if is_abandoned => Provenance::Own,
-            provenance => provenance,
-        }
-    }
-
-    /// Whether an earlier process has offered a message of this topic, which may never be published. A restore
-    /// has waited for the messages on their way here, so it needs the one that the broker has.
-    fn is_abandoned(&self, value: TwoWayValue) -> bool {
-        self.records.all.get(value.key).is_some_and(|record| {
-            matches!(
-                record.two_way.offer,
-                OfferState::Open | OfferState::SeveralOpen
-            ) && record.sequence <= self.started
-        })
-    }
-
-    /// Decides about a message that is a replay, or may be one.
+    /// Decides about a replay.
     fn pass(
         &mut self,
-        message: &Message,
+        message: &mut Message,
         value: TwoWayValue,
         replay: Option<RetainedReplay>,
         provenance: Provenance,
         rule: &ReplayRule,
     ) -> ForwardDecision {
-        let bindings = match provenance {
-            Provenance::Own => rule.own_receivers.clone().unwrap_or_default(),
-            Provenance::Outdated => Arc::default(),
-            Provenance::Forwarded if rule.skips_forwarded => Arc::default(),
-            Provenance::Forwarded | Provenance::Unknown => return self.forward(value, replay),
+        let qos = replay.as_ref().map_or(message.qos, |replay| replay.qos);
+        if let Some(bindings) = self.observers.replayed(message, value) {
+            // Its settlement makes it a forwarded message, although only these bindings get it.
+            let forwarded = self.record_arrival(value, value.is_ordered);
+            return ForwardDecision::Forward(Some(crossing(Some(bindings), qos)), Some(forwarded));
+        }
+        let bindings = match (provenance, &rule.cause) {
+            (Provenance::Own, _) => Some(rule.own_receivers.clone().unwrap_or_default()),
+            (Provenance::Outdated, _) => Some(Arc::default()),
+            (Provenance::Forwarded, _) if rule.skips_forwarded => Some(Arc::default()),
+            _ if !value.has_partner => return self.forward(value, replay),
+            (_, ReplayCause::Comparison(bindings)) => Some(Arc::clone(bindings)),
+            _ if rule.is_resync => {
+                let replay = crossing(rule.own_receivers.clone(), qos);
+                let forwarded = self.record_arrival(value, self.contests(value, Some(&replay)));
+                return ForwardDecision::Forward(Some(replay), Some(forwarded));
+            }
+            _ => replay.as_ref().and_then(|it| it.bindings.clone()),
         };
-        let qos = replay.map_or(message.qos, |replay| replay.qos);
-        let replay = RetainedReplay::new(Some(bindings), qos);
-        if self.contests(value, Some(&replay)) {
+        if provenance == Provenance::Unknown {
+            self.records.update(value.key, |state| value.seen(state));
+        }
+        if matches!(rule.cause, ReplayCause::Comparison(_)) && bindings.as_deref() == Some(&[]) {
+            return ForwardDecision::Compared;
+        }
+        let replay = RetainedReplay {
+            bindings,
+            qos,
+            written_since: replay.and_then(|it| it.written_since),
+            crosses: rule.is_resync,
+        };
+        if rule.is_resync && self.contests(value, Some(&replay)) {
             self.record_arrival(value, true);
         }
         ForwardDecision::Known(replay)
+    }
+
+    /// A client has published this message, or the session has to assume that.
+    fn forward_new(
+        &mut self,
+        message: &Message,
+        value: TwoWayValue,
+        replay: Option<RetainedReplay>,
+    ) -> ForwardDecision {
+        let follows_bridge = self.records.update(value.key, |state| {
+            state.is_written = true;
+            state.origin == RetainedOrigin::Bridge || state.pending.is_some()
+        });
+        // An older message that is redriven to this broker must not replace this one.
+        let now = self.records.clock.wall();
+        self.records.all.note(value.key, now, now);
+        (self.observers).written(&message.topic, value.key, follows_bridge);
+        self.forward(value, replay)
     }
 
     fn forward(&mut self, value: TwoWayValue, replay: Option<RetainedReplay>) -> ForwardDecision {
@@ -388,24 +464,33 @@ impl TwoWayTopics {
     /// `None` unless `message` is a retained message on a two-way topic.
     fn value(&self, message: &Message) -> Option<TwoWayValue> {
         let topic = message.retain.then_some(&message.topic)?;
-        let (audiences, partners) = (
-            self.audiences.matching(topic),
-            self.partners.matching(topic),
-        );
-        let sum = |digests: &[u32]| digests.iter().fold(0, |sum, it| it.wrapping_add(sum));
-        (audiences.len() + partners.len() > 0).then(|| TwoWayValue {
+        let audiences = self.audiences.matching(topic);
+        let has_partner = !self.paired.matching(topic).is_empty();
+        (has_partner || !audiences.is_empty()).then(|| TwoWayValue {
             key: RetainedKey::in_session(self.records.session, topic),
             payload: RetainedDigest::of(&message.payload),
-            partners: sum(&partners),
-            audience: sum(&audiences),
+            has_partner,
+            audience: audiences.iter().fold(0, |sum, it| it.wrapping_add(sum)),
             is_ordered: !self.ordered.matching(topic).is_empty(),
         })
+    }
+}
+
+/// A replay that may cross a two-way route.
+fn crossing(bindings: Option<Arc<[BindingKey]>>, qos: QoS) -> RetainedReplay {
+    RetainedReplay {
+        crosses: true,
+        ..RetainedReplay::new(bindings, qos)
     }
 }
 
 // === impl SessionRecords ===
 
 impl SessionRecords {
+    pub(crate) fn missing_sessions(&self) -> MissingSessions {
+        MissingSessions::new(Arc::clone(&self.all), self.session)
+    }
+
     /// Whether the session has no record.
     pub(crate) fn is_empty(&self) -> bool {
         !self.all.any(self.session, |_| true)

@@ -9,7 +9,7 @@ mod tests;
 
 use bridge_core::{
     Acknowledge, FilterTrie, Message, OneWayState, Receipt, RecordSequence, RetainedDigest,
-    RetainedKey, short_digest_of,
+    RetainedKey, RetainedReplay, short_digest_of,
 };
 
 use super::echoes::{ArrivalPath, SessionRecords};
@@ -35,6 +35,8 @@ pub(crate) struct OneWayTopics {
 pub(crate) enum OneWayDecision {
     /// A fetch has brought it, and the bindings have it already.
     Unchanged,
+    /// The bindings have it already, and only those of this replay get it again.
+    Replay(RetainedReplay),
     /// It goes to the routes. With a value, its record has to learn whether it settles.
     Forward(Option<UnsettledRecord>),
 }
@@ -102,6 +104,11 @@ impl OneWayTopics {
         let receivers = audiences.iter().fold(0, |sum, it| it.wrapping_add(sum));
         let known = self.trusted_state(key);
         let same = known.filter(|it| it.payload == payload && it.receivers == receivers);
+        if same.is_some()
+            && let Some(replay) = arrival.requested_replay(message.qos)
+        {
+            return self.pass_unchanged(key, replay);
+        }
         let (replay, needs_only_changes) = match arrival {
             ArrivalPath::Fetched(replay, rule) => (Some(replay), rule.skips_forwarded),
             ArrivalPath::Regular { replay, .. } => (replay.as_ref(), false),
@@ -134,16 +141,29 @@ impl OneWayTopics {
         }))
     }
 
+    pub(crate) fn has_records(&self) -> bool {
+        !self.records.is_empty()
+    }
+
     /// Whether a fetch has overflowed the broker, and no resync has succeeded since.
     pub(crate) fn has_overflowed(&self) -> bool {
-        let state = self.records.all.one_way(self.overflow_key());
-        state.is_some_and(|(_, state)| state.payload.is_some())
+        self.records.all.mark(self.overflow_key()) != 0
     }
 
     pub(crate) fn set_overflowed(&self, has_overflowed: bool) {
-        let payload = has_overflowed.then(|| RetainedDigest::of(&[]));
-        self.records
-            .update_one_way(self.overflow_key(), |state| state.payload = payload);
+        let now = self.records.clock.wall();
+        (self.records.all).set_mark(self.overflow_key(), has_overflowed.into(), now);
+    }
+
+    /// Some bindings have asked for a message that they all have already.
+    fn pass_unchanged(&self, key: RetainedKey, mut replay: RetainedReplay) -> OneWayDecision {
+        if replay.bindings.as_deref() == Some(&[]) {
+            return OneWayDecision::Unchanged;
+        }
+        // A power cut may have lost the record of the destination, which is written later than this one.
+        let changed = self.records.all.one_way(key).map(|(sequence, _)| sequence);
+        (replay.written_since).take_if(|since| changed >= Some(RecordSequence::at(*since)));
+        OneWayDecision::Replay(replay)
     }
 
     /// The state of a topic, if the bindings have its message or are getting it.

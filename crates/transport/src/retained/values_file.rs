@@ -5,8 +5,8 @@ use std::time::Duration;
 use std::{fs, io};
 
 use bridge_core::{
-    Document, DocumentFault, RetainedDigest, RetainedKey, RetainedOrigin, RetainedRecord,
-    StateStore, Stored, TwoWayState,
+    Document, DocumentFault, RetainedDigest, RetainedKey, RetainedOrigin, StateStore, Stored,
+    TwoWayState,
 };
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
@@ -99,11 +99,10 @@ fn add(records: &SessionRecords, topic: u64, change: impl FnOnce(&mut TwoWayStat
     });
 }
 
-/// The file with the messages that the session has forwarded.
+/// The file with the messages that the broker has sent.
 pub(crate) fn encode(records: &SessionRecords) -> Vec<u8> {
     let mut bytes = [MAGIC, &[0; 8]].concat();
-    let is_forwarded = |it: &RetainedRecord| it.two_way.origin == RetainedOrigin::Forwarded;
-    for key in records.all.find(records.session, is_forwarded) {
+    for key in records.all.find(records.session, |_| true) {
         if let Some(payload) = records.all.get(key).and_then(|it| it.two_way.payload) {
             bytes.extend(
                 [key.topic, payload.number()]

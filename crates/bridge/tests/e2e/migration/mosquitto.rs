@@ -159,9 +159,8 @@ async fn compare(case: BridgeCase, crossing: &str, differences: &[&str]) {
     found.sort();
     assert!(found == differences, "the differences are {found:#?}");
     for difference in found {
-        let is_warned = !difference.contains("old value") || report.contains("may not cross");
         assert!(
-            is_warned && difference.starts_with("only we: "),
+            difference.starts_with("only we: "),
             "{difference}\n{report}"
         );
     }
@@ -226,7 +225,7 @@ async fn both_on_mqtt_3_1_1() {
     compare(
         two_way(case),
         "local gets a/2: remote1 outage plain q2",
-        &["only we: local retains an old value of a/2"],
+        &[],
     )
     .await;
 }
@@ -252,7 +251,6 @@ async fn both_with_prefixes_on_mqtt_5() {
     let differences = [
         "only we: local gets l/2: remote1 outage plain q1, with QoS 1",
         "only we: local gets l/2: remote1 outage plain q2, with QoS 1",
-        "only we: local retains an old value of l/2",
     ];
     compare(
         two_way(case),
@@ -272,7 +270,7 @@ async fn empty_patterns_and_prefixes_that_are_no_whole_levels() {
     compare(
         two_way(case),
         "remote1 gets b_t/1: local outage plain q1",
-        &["only we: local retains an old value of here"],
+        &[],
     )
     .await;
 }
@@ -376,12 +374,7 @@ async fn included_connections_pass_messages_on_to_each_other() {
         topics: &[&["a/0"], &["a/1"], &["hub/a/2"]],
         ..BridgeCase::default()
     };
-    let differences = [
-        "only we: local retains an old value of a/1",
-        "only we: local retains an old value of a/2",
-        "only we: remote1 retains an old value of a/2",
-        "only we: remote2 retains an old value of hub/a/1",
-    ];
+    let differences = [];
     compare(
         case,
         "remote2 gets hub/a/1: remote1 live plain q1",

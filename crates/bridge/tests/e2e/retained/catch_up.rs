@@ -1,6 +1,9 @@
 //! One-way routes catch up on the retained messages that have changed in a gap.
 
-use bridge_testkit::{CutMode, Mosquitto, Proxy, RawProperty, RawPublish, wait_for};
+use bridge_testkit::{
+    ClientOptions, CutMode, Mosquitto, Nats, ProtocolLevel, Proxy, RawProperty, RawPublish,
+    wait_for,
+};
 
 use super::{mqtt, retain, start_bridge, until_same_values};
 use crate::fixture::{Bridge, TIMEOUT, eventually, publish, take_down, values};
@@ -62,6 +65,100 @@ async fn i44_only_the_states_that_have_changed_in_a_gap_are_forwarded_after_it()
     change_with_qos_0(&source, 30, "first").await;
     bridge.relaunch();
     until_same_values(cloud.port(), source.port()).await;
+}
+
+/// Field case 266.
+#[tokio::test]
+async fn i44_a_source_with_mqtt_3_1_1_keeps_its_retain_flags_and_catches_up() {
+    let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+    let mut line = Proxy::start(source.port()).await;
+    retain(source.port(), "v", 30, "first").await;
+    let sessions = [
+        mqtt("plant", &line.url(), "protocol: 3.1.1"),
+        mqtt("cloud", &cloud.url(), ""),
+    ];
+    let mut bridge = start_bridge(&sessions, &[ALL]).await;
+    until_same_values(cloud.port(), source.port()).await;
+    retain(source.port(), "v", 10, "live").await;
+    until_same_values(cloud.port(), source.port()).await;
+    bridge.drained(40).await;
+
+    bridge.stop().await;
+    change_with_qos_0(&source, 20, "after a stop").await;
+    bridge.start_with_empty_log().await;
+    until_same_values(cloud.port(), source.port()).await;
+    has_delivered(&bridge, &source, 20).await;
+
+    take_down(&mut line).await;
+    bridge.until_logged("session_connect_failed", 1).await;
+    change_with_qos_0(&source, 5, "after an outage").await;
+    line.accept().await;
+    until_same_values(cloud.port(), source.port()).await;
+    has_delivered(&bridge, &source, 26).await;
+}
+
+#[tokio::test]
+async fn a_source_that_refuses_the_default_bridge_bit_is_read_without_it() {
+    let (source, cloud) = (Nats::start().await, Mosquitto::start().await);
+    let url = format!("mqtt://127.0.0.1:{}", source.port());
+    let sessions = [
+        mqtt("plant", &url, "protocol: 3.1.1"),
+        mqtt("cloud", &cloud.url(), ""),
+    ];
+    let bridge = start_bridge(&sessions, &[ALL]).await;
+    let device = ClientOptions::new("device").protocol(ProtocolLevel::V311);
+    let mut device = device.connect(source.port()).await.unwrap();
+    device.publish(RawPublish::new("v/1", "x")).await.unwrap();
+    bridge.delivers("all", 1).await;
+    assert_eq!(bridge.logged("bridge_bit_refused"), 1);
+}
+
+#[tokio::test]
+async fn one_connection_that_is_cut_before_its_answer_does_not_end_the_bridge_bit() {
+    let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+    let line = Proxy::start(source.port()).await;
+    line.cut_after(1);
+    let sessions = [
+        mqtt("plant", &line.url(), "protocol: 3.1.1"),
+        mqtt("cloud", &cloud.url(), ""),
+    ];
+    let bridge = start_bridge(&sessions, &[ALL]).await;
+    assert!(!line.will_cut());
+    retain(source.port(), "v", 3, "live").await;
+    until_same_values(cloud.port(), source.port()).await;
+    assert_eq!(bridge.logged("bridge_bit_refused"), 0);
+}
+
+#[tokio::test]
+async fn i44_two_partners_of_one_broker_get_their_messages_back() {
+    let hub = Mosquitto::start().await;
+    let mut partners = [Mosquitto::start().await, Mosquitto::start().await];
+    let sessions = [
+        mqtt("plant", &hub.url(), ""),
+        mqtt("east", &partners[0].url(), ""),
+        mqtt("west", &partners[1].url(), ""),
+    ];
+    let routes = ["east", "west"].map(|name| {
+        format!(
+            "{name}: {{ direction: both, from: {{ session: plant, topics: ['{name}/#'] }}, \
+             bindings: {{ out: {{ session: {name} }} }} }}"
+        )
+    });
+    retain(hub.port(), "east", 300, "1").await;
+    retain(hub.port(), "west", 300, "1").await;
+    let bridge = start_bridge(&sessions, &[&routes[0], &routes[1]]).await;
+    for _ in 0..2 {
+        for partner in &partners {
+            wait_for("the partner has its messages", TIMEOUT, async || {
+                (values(partner.port()).await.len() == 300).then_some(())
+            })
+            .await;
+        }
+        bridge.compared().await;
+        let [east, west] = &mut partners;
+        tokio::join!(east.restart(), west.restart());
+    }
+    assert_eq!(bridge.logged("retained_differs"), 0);
 }
 
 #[tokio::test]

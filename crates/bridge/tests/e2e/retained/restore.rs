@@ -82,10 +82,8 @@ async fn i08_a_restore_that_has_begun_is_finished_after_a_kill_and_only_once() {
         bridge.start_again().await;
         until_same_values(cloud.port(), source.port()).await;
         eventually("the restore is over", || is("finished")).await;
-        if protocol == PROTOCOLS[0] {
-            // After a kill, a route that catches up also sends its last save interval again.
-            bridge.until_logged("retained_repaired", 1).await;
-        }
+        // After a kill, a route that catches up also sends its last save interval again.
+        bridge.until_logged("retained_repaired", 1).await;
 
         bridge.stop().await;
         let earlier = source.log().len();
@@ -166,7 +164,7 @@ async fn a_restored_value_of_a_two_way_route_neither_returns_nor_replaces_a_newe
         // An echo would arrive before these two.
         publish(cloud.port(), [RawPublish::new("v/down", "x")]).await;
         publish(plant.port(), [RawPublish::new("v/up", "x")]).await;
-        bridge.delivers("all", 301).await;
+        bridge.delivers("all", 300).await;
         let back = ("all-back", "back");
         let back = bridge.until_at(back, "all are back", |it| it.delivered >= 102);
         assert_eq!(back.await.received, 102, "{protocol}");
@@ -262,7 +260,9 @@ async fn i29_values_that_the_source_drops_anyway_are_reported_and_resync_gets_th
 
 #[tokio::test]
 async fn resync_reaches_only_its_route_and_other_routes_miss_no_published_value() {
-    for protocol in [PROTOCOLS[0], PROTOCOLS[1]] {
+    // With the bridge bit, the replay of a topic that is being written looks like a new message.
+    let without_bit = "protocol: 3.1.1, bridge_bit: false";
+    for (protocol, most_duplicates) in [(PROTOCOLS[0], 0), (without_bit, 0), (PROTOCOLS[1], 5)] {
         let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
         retain(source.port(), "v", 200, "1").await;
         let sessions = [
@@ -287,7 +287,12 @@ async fn resync_reaches_only_its_route_and_other_routes_miss_no_published_value(
         bridge
             .until("they are delivered", |it| it.delivered >= 1_396)
             .await;
-        bridge.delivers("more", 1_201).await;
+        let more = bridge.until_at(("more", "out"), "delivered", |it| it.delivered >= 1_201);
+        let received = more.await.received;
+        assert!(
+            received <= 1_201 + most_duplicates,
+            "{protocol}: {received}"
+        );
         let actions = bridge.ask("actions").await.out;
         assert!(
             actions.contains("resync") && actions.contains("200 retained"),

@@ -5,38 +5,38 @@ use std::time::Duration;
 use bridge_testkit::{BindingLedger, CutMode, Mosquitto, Proxy, RawPublish, TestConfig, wait_for};
 
 use super::{
-    BOTH, CLOUD, FORWARD, NO_RESTORE, PLANT, PREFIXED, PROTOCOLS, TwoWay, expect_each_message_once,
-    numbers, sorted,
+    BOTH, CLOUD, FORWARD, PLANT, PREFIXED, PROTOCOLS, TwoWay, expect_each_message_once, numbers,
+    sorted,
 };
 use crate::fixture::{
-    Bridge, BridgeBuilder, TIMEOUT, eventually, publish, stdout_of, subscriber, take_down, values,
+    Bridge, BridgeBuilder, TIMEOUT, eventually, publish, subscriber, take_down, values,
     values_below,
 };
 
-const TOPICS: usize = 20;
+pub(super) const TOPICS: usize = 20;
 
 fn ordered(routes: &str, by: &str) -> String {
     routes.replace("both,", &format!("both, ordered_by: {by},"))
 }
 
 /// A retained message for each of the topics that begin with `prefix`.
-fn retained(prefix: &str, payload: &str) -> Vec<RawPublish> {
+pub(super) fn retained(prefix: &str, payload: &str) -> Vec<RawPublish> {
     let value = |n| RawPublish::new(format!("{prefix}{n}"), payload.to_owned()).retained();
     (0..TOPICS).map(value).collect()
 }
 
-fn all(name: &str, payload: &str) -> Vec<String> {
+pub(super) fn all(name: &str, payload: &str) -> Vec<String> {
     sorted((0..TOPICS).map(|n| format!("{name}{n}={payload}")))
 }
 
 impl TwoWay {
-    async fn write(&self, side: usize, name: &str, payload: &str) {
+    pub(super) async fn write(&self, side: usize, name: &str, payload: &str) {
         let prefix = format!("{}{name}", self.prefixes[side]);
         self.publish(side, retained(&prefix, payload)).await;
     }
 
     /// The values that both brokers have when everything has crossed.
-    async fn equal_values(&mut self) -> Vec<String> {
+    pub(super) async fn equal_values(&mut self) -> Vec<String> {
         self.seen_after_markers(&[CLOUD, PLANT, CLOUD, PLANT]).await;
         let at = |side: usize| values_below(self.broker(side).port(), self.prefixes[side]);
         let (plant, cloud) = tokio::join!(at(PLANT), at(CLOUD));
@@ -87,27 +87,6 @@ async fn ordered_brokers_end_equal_after_the_first_start_and_after_an_outage() {
     }
 }
 
-/// MQTT cannot prevent this, and the book states it as a limit.
-#[tokio::test]
-async fn a_restore_replaces_a_value_that_is_published_at_the_destination_meanwhile() {
-    let mut env = TwoWay::start("session_mode: ephemeral", BOTH).await;
-    env.write(PLANT, "a", "old").await;
-    assert_eq!(env.equal_values().await.len(), TOPICS);
-    // After a failed attempt to connect, the cloud may have restarted without its values.
-    env.cut().await;
-    env.until_logged("session_connect_failed", 1).await;
-    // The pause stands for the time that the restored values need to reach the cloud.
-    env.run("bindings pause xyz/out").await;
-    env.uplink_mut().accept().await;
-    env.until_queued(("xyz", "out"), TOPICS as u64).await;
-    env.write(CLOUD, "a", "new").await;
-    env.run("bindings resume xyz/out").await;
-    env.seen().await;
-    let at = |side: usize| values_below(env.broker(side).port(), env.prefixes[side]);
-    assert_eq!(at(PLANT).await, all("a", "new"));
-    assert_eq!(at(CLOUD).await, all("a", "old"));
-}
-
 /// Waits until the way back has had its chance, and expects that neither broker is set back.
 async fn expect_no_old_value(env: &mut TwoWay, case: &str) {
     let back = ("xyz-back", "back");
@@ -130,7 +109,7 @@ async fn i08_no_old_retained_message_comes_back_after_a_route_was_retired() {
         .into_iter()
         .flat_map(|it| [(it, false), (it, true)])
     {
-        let mut env = TwoWay::start(&format!("{protocol}{NO_RESTORE}"), BOTH).await;
+        let mut env = TwoWay::start(protocol, BOTH).await;
         // The pause keeps a backlog for the retired route.
         env.run("bindings pause xyz/out").await;
         env.write(PLANT, "a", "old").await;
@@ -164,7 +143,7 @@ async fn i08_a_wider_filter_does_not_set_the_broker_of_the_writer_back() {
         .flat_map(|it| [(it, false), (it, true)])
     {
         let narrow = BOTH.replace("xyz/#", "xyz/+, xyz/line1/marker");
-        let mut env = TwoWay::start(&format!("{protocol}{NO_RESTORE}"), &narrow).await;
+        let mut env = TwoWay::start(protocol, &narrow).await;
         env.write(PLANT, "a", "old").await;
         assert_eq!(env.equal_values().await.len(), TOPICS);
         // The pause stands for the time that the new messages need to reach the cloud.
@@ -188,7 +167,7 @@ async fn i08_a_wider_filter_does_not_set_the_broker_of_the_writer_back() {
 #[tokio::test]
 async fn i08_a_filter_that_is_added_after_a_kill_sets_no_broker_back_on_mqtt_3_1_1() {
     let narrow = BOTH.replace("xyz/#", "xyz/+, xyz/line1/marker");
-    let mut env = TwoWay::start(&format!("{}{NO_RESTORE}", PROTOCOLS[1]), &narrow).await;
+    let mut env = TwoWay::start(PROTOCOLS[1], &narrow).await;
     env.write(PLANT, "a", "old").await;
     assert_eq!(env.equal_values().await.len(), TOPICS);
     env.run("bindings pause xyz/out").await;
@@ -206,14 +185,12 @@ async fn i08_a_broker_that_loses_its_data_while_the_route_is_retired_gets_it_bac
     let mut env = TwoWay::start(PROTOCOLS[0], BOTH).await;
     env.write(PLANT, "a", "old").await;
     assert_eq!(env.equal_values().await.len(), TOPICS);
-    let record = env.installation.data_dir().join("state/restores.json");
-    let count = |stage| std::fs::read_to_string(&record).map_or(0, |it| it.matches(stage).count());
-    eventually("the first start is over", || count("finished") == 2).await;
     env.reload(&BOTH.replace("both,", "both, retired: true,"))
         .await;
     env.until_logged("source_drained", 2).await;
+    let connected = env.logged("session_connected");
     env.source.restart().await;
-    eventually("the restore waits", || count("begun") == 1).await;
+    env.until_logged("session_connected", connected + 1).await;
     env.set_routes(BOTH);
     env.run("reload").await;
     wait_for("the plant has its messages", TIMEOUT, async || {
@@ -357,7 +334,7 @@ async fn two_plants_and_their_hub_end_equal_when_all_write_at_once() {
 }
 
 #[tokio::test]
-async fn ordered_by_can_be_added_and_removed_and_check_says_when_it_is_missing() {
+async fn ordered_by_can_be_added_and_removed() {
     for by_reload in [true, false] {
         let mut env = TwoWay::start("", BOTH).await;
         for (routes, is_ordered) in [(&*ordered(BOTH, "cloud"), true), (BOTH, false)] {
@@ -380,12 +357,6 @@ async fn ordered_by_can_be_added_and_removed_and_check_says_when_it_is_missing()
             })
             .await;
             assert_eq!(env.equal_values().await.len(), TOPICS);
-            let checked = stdout_of(&env.installation, "check FILE --verbose").await;
-            assert_eq!(
-                checked.contains("only one side may write"),
-                !is_ordered,
-                "{checked}"
-            );
         }
         expect_each_message_once(&mut env, "No Local is back").await;
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    DeadLetterInfo, DeferInfo, MessageId, Quantity, Reason, Seq, StoredMessage, Timestamp,
+    DeadLetterInfo, DeferInfo, MessageId, Quantity, Reason, Seq, StoredMessage, Timestamp, Topic,
 };
 use bridge_trail::DropPolicy;
 
@@ -82,6 +82,11 @@ impl Lane {
         let entries = self.entries.all().filter(|entry| entry.token.is_some());
         let written = self.unconfirmed.messages().map(|it| (it.clone(), true));
         (entries.map(|entry| (entry.message.clone(), entry.offer().is_some()))).chain(written)
+    }
+
+    /// The key of each deferred message. For MQTT, that is its topic at the destination.
+    pub(crate) fn deferred_keys(&self) -> impl Iterator<Item = &Topic> {
+        self.deferrals.keys()
     }
 
     /// When the first deferred message with the key of `message` is retried.

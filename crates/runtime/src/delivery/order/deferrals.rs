@@ -66,6 +66,11 @@ impl Deferrals {
         }
     }
 
+    /// The key of each deferred message.
+    pub(crate) fn keys(&self) -> impl Iterator<Item = &Topic> {
+        self.all.keys().map(|(key, _)| key)
+    }
+
     pub(crate) fn get(&self, key: &Topic, seq: Seq) -> Option<&Deferral> {
         self.all.get(&(key.clone(), seq))
     }

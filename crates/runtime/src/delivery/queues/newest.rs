@@ -6,15 +6,13 @@
 
 use std::collections::HashMap;
 use std::hash::BuildHasher as _;
-use std::time::Duration;
 
 use bridge_core::{
     BindingKey, ClockHistory, MessageId, RetainedKey, RetainedRecords, StoredMessage, Timestamp,
 };
+use bridge_retained::MAX_SHIFT;
 use foldhash::fast::RandomState;
 
-/// How far the intake may move the time of a busy topic ahead of the clock.
-const MAX_SHIFT: Duration = Duration::from_secs(1);
 /// The topics in each of the two tables. This many just fit into 8,192 slots, which take 0.5 MB.
 const TOPICS_PER_TABLE: usize = 7_168;
 
@@ -24,13 +22,13 @@ const TOPICS_PER_TABLE: usize = 7_168;
 /// When the young table is full, it replaces the old one.
 #[derive(Debug, Default)]
 pub(crate) struct RetainedOffers {
-    young: HashMap<RetainedKey, RetainedOffer, RandomState>,
-    old: HashMap<RetainedKey, RetainedOffer, RandomState>,
+    young: HashMap<RetainedKey, QueueOffer, RandomState>,
+    old: HashMap<RetainedKey, QueueOffer, RandomState>,
 }
 
 /// A retained message that a queue sends.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct RetainedOffer {
+pub(super) struct QueueOffer {
     /// A digest of the key of the queue.
     queue: u64,
     /// Names the period of the clock that has shown `received`.
@@ -50,7 +48,7 @@ pub(super) struct ArrivalOrder<'a> {
 // === impl RetainedOffers ===
 
 impl RetainedOffers {
-    pub(super) fn get(&self, key: RetainedKey) -> Option<RetainedOffer> {
+    pub(super) fn get(&self, key: RetainedKey) -> Option<QueueOffer> {
         self.young.get(&key).or_else(|| self.old.get(&key)).copied()
     }
 
@@ -59,7 +57,7 @@ impl RetainedOffers {
     }
 
     /// Records a message that is sent with its retain flag.
-    pub(super) fn note(&mut self, key: RetainedKey, offer: RetainedOffer, order: ArrivalOrder<'_>) {
+    pub(super) fn note(&mut self, key: RetainedKey, offer: QueueOffer, order: ArrivalOrder<'_>) {
         order.note_despite_clock(key, offer);
         // A queue offers its older messages again after a lost connection.
         if self
@@ -75,9 +73,9 @@ impl RetainedOffers {
     }
 }
 
-// === impl RetainedOffer ===
+// === impl QueueOffer ===
 
-impl RetainedOffer {
+impl QueueOffer {
     pub(super) fn new(queue: &BindingKey, stored: &StoredMessage) -> Self {
         Self {
             queue: foldhash::quality::FixedState::default().hash_one(queue),
@@ -91,12 +89,12 @@ impl RetainedOffer {
 
 impl ArrivalOrder<'_> {
     /// Whether `latest` is a newer message of another queue. A queue keeps its own messages in order.
-    pub(super) fn is_overtaken_by(self, offer: RetainedOffer, latest: RetainedOffer) -> bool {
+    pub(super) fn is_overtaken_by(self, offer: QueueOffer, latest: QueueOffer) -> bool {
         offer.queue != latest.queue && self.is_before(offer, latest)
     }
 
     /// Whether the records have a newer message of the topic.
-    pub(super) fn has_newer_record(self, key: RetainedKey, offer: RetainedOffer) -> bool {
+    pub(super) fn has_newer_record(self, key: RetainedKey, offer: QueueOffer) -> bool {
         [key, second_key(key)].into_iter().any(|key| {
             // A record does not say in which period of the clock it was made, so take its earliest meaning.
             let spans = self
@@ -108,24 +106,24 @@ impl ArrivalOrder<'_> {
         })
     }
 
-    fn is_before(self, offer: RetainedOffer, other: RetainedOffer) -> bool {
+    fn is_before(self, offer: QueueOffer, other: QueueOffer) -> bool {
         self.is_later(self.time_of(other), offer)
     }
 
     /// A time in the future is from a wrong clock, and does not count.
-    fn is_later(self, time: Timestamp, offer: RetainedOffer) -> bool {
+    fn is_later(self, time: Timestamp, offer: QueueOffer) -> bool {
         self.time_of(offer) < time && time <= self.history.ordered(self.now)
     }
 
     /// The ordered time does not fall, except after a clock was far ahead. The corrected time is earlier then.
-    fn time_of(self, offer: RetainedOffer) -> Timestamp {
+    fn time_of(self, offer: QueueOffer) -> Timestamp {
         let arrival = self.history.arrival(offer.id, offer.received);
         arrival.ordered.min(arrival.for_comparison())
     }
 
     /// The record of a topic has the highest time that the clock has shown. After the clock was set back, this does
     /// not describe the newest message, so the topic gets a second record.
-    fn note_despite_clock(self, key: RetainedKey, offer: RetainedOffer) {
+    fn note_despite_clock(self, key: RetainedKey, offer: QueueOffer) {
         let time = self.time_of(offer);
         let is_ahead = |recorded: Timestamp| recorded > self.now.after(MAX_SHIFT);
         if time > offer.received || self.records.received(key).is_some_and(is_ahead) {

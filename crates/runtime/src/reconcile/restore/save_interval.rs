@@ -11,12 +11,12 @@ use bridge_core::{
     Clock, FetchPurpose, LinkState, Name, RecordSequence, RetainedError, RetainedKey,
     RetainedRecords, SaveInterval, Timestamp,
 };
+use bridge_retained::RepairSchedule;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
 use super::{GRANT_POLL_INTERVAL, Restorer, fetch};
 use crate::RouteSpec;
-use crate::reconcile::damping::FetchDamping;
 
 /// In place of topics, three records say when the routes have started, when they have stopped with
 /// nothing to send again, and when they were last known to be connected.
@@ -32,19 +32,6 @@ pub(crate) struct SaveIntervalRepair {
     destination: u32,
     /// The session digest of [`STARTED`] and the other two.
     pair: u32,
-}
-
-/// Decides when to send again, and from which time on. Durations are times of the monotonic clock.
-#[derive(Debug, Default)]
-struct RepairSchedule {
-    interval: Duration,
-    /// The latest value of [`Sink::cut_off_at`](bridge_core::Sink::cut_off_at).
-    cut_off_at: Option<Duration>,
-    /// The writes since this time of the wall clock may be lost.
-    since: Option<Timestamp>,
-    not_before: Duration,
-    /// A repair writes its topics again, so on a flapping line each one would cause the next.
-    damping: FetchDamping,
 }
 
 /// Records an orderly stop when it is dropped.
@@ -73,11 +60,7 @@ impl SaveIntervalRepair {
         let Some(interval) = sink.save_interval() else {
             return;
         };
-        let schedule = RepairSchedule {
-            interval: interval.length(),
-            cut_off_at: sink.cut_off_at(),
-            ..RepairSchedule::default()
-        };
+        let schedule = RepairSchedule::new(interval.length(), sink.cut_off_at());
         self.records.loaded().await;
         let mut run = StopRecorder {
             repair: self,
@@ -94,7 +77,7 @@ impl SaveIntervalRepair {
             // In a pair, another replica may have been active since this one was.
             if run.started.is_none() || run.started != self.sequence(STARTED) {
                 if self.start(clock) {
-                    schedule.since = Some(match interval {
+                    schedule.request(match interval {
                         // A power cut may have lost the latest records too, so all topics are sent.
                         SaveInterval::Declared(_) => Timestamp::default(),
                         // These routes catch up on the topics whose records are lost.
@@ -136,7 +119,7 @@ impl SaveIntervalRepair {
     /// Records that the connection has lasted, until the latest write is older than `interval`.
     fn note_connected(&self, interval: Duration, clock: &dyn Clock) {
         let noted = self.sequence(CONNECTED).unwrap_or_default().time();
-        let unsaved = RecordSequence::at(before(noted, interval));
+        let unsaved = RecordSequence::at(noted.before(interval));
         if self
             .records
             .any(self.destination, |it| it.sequence >= unsaved)
@@ -148,12 +131,12 @@ impl SaveIntervalRepair {
     /// When the last interval of a process began that has crashed. The writes of the last second may be those of
     /// this process, so they do not count.
     fn last_interval(&self, interval: Duration, now: Timestamp) -> Timestamp {
-        let end = before(now, Duration::from_secs(1));
+        let end = now.before(Duration::from_secs(1));
         let latest = self
             .records
             .latest_before(self.destination, RecordSequence::at(end))
             .max(self.sequence(CONNECTED));
-        before(latest.map_or(end, RecordSequence::time), interval)
+        latest.map_or_default(|it| it.time().before(interval))
     }
 
     fn sequence(&self, event: u64) -> Option<RecordSequence> {
@@ -183,12 +166,11 @@ impl SaveIntervalRepair {
         let is_written = self
             .records
             .any(self.destination, |it| it.sequence >= first);
+        // From the time zero on, a crash may have lost all records.
         let is_needed = is_written || self.records.usage().forgotten >= first;
-        // On a two-way route, the message of the source could replace a newer one.
         let topology = restorer.topology.current();
-        let leads_back = restorer.way_back(&topology).is_some();
         let is_repaired = |route: &RouteSpec| match interval {
-            SaveInterval::Declared(_) => !(leads_back && route.is_two_way()),
+            SaveInterval::Declared(_) => true,
             SaveInterval::Assumed => {
                 let mut bindings = route
                     .bindings
@@ -244,68 +226,12 @@ impl SaveIntervalRepair {
     }
 }
 
-// === impl RepairSchedule ===
-
-impl RepairSchedule {
-    fn observe(&mut self, cut_off_at: Option<Duration>, now: Duration, wall: Timestamp) {
-        let is_new = std::mem::replace(&mut self.cut_off_at, cut_off_at) != cut_off_at;
-        if let Some(at) = cut_off_at.filter(|_| is_new) {
-            let since = before(wall, now.saturating_sub(at) + self.interval);
-            self.since = Some(self.since.map_or(since, |earlier| earlier.min(since)));
-        }
-    }
-
-    /// From which time on the writes have to be sent again, and how long that has to wait.
-    fn due(&self, now: Duration) -> Option<(Timestamp, Duration)> {
-        Some((self.since?, self.not_before.saturating_sub(now)))
-    }
-
-    fn done(&mut self, has_fetched: bool, now: Duration) {
-        self.since = None;
-        if has_fetched {
-            self.damping.fetched(now);
-            self.not_before = now + self.interval.max(self.damping.delay(now));
-        }
-    }
-}
-
-fn before(time: Timestamp, by: Duration) -> Timestamp {
-    let millis = u64::try_from(by.as_millis()).unwrap_or(u64::MAX);
-    Timestamp::from_millis(time.as_millis().saturating_sub(millis))
-}
-
 impl Drop for StopRecorder<'_> {
     fn drop(&mut self) {
-        let is_seen = self.schedule.cut_off_at == self.restorer.sink.cut_off_at();
+        let is_repaired = self.schedule.is_repaired(self.restorer.sink.cut_off_at());
         let is_latest = self.started.is_some() && self.started == self.repair.sequence(STARTED);
-        if is_seen && is_latest && self.schedule.since.is_none() {
+        if is_repaired && is_latest {
             self.repair.note(STOPPED, &*self.restorer.clock);
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn several_cuts_within_one_interval_cost_one_more_fetch_that_covers_them_all() {
-        let (at, wall) = (Duration::from_secs, |it: u64| {
-            Timestamp::from_millis(it * 1_000)
-        });
-        let mut schedule = RepairSchedule {
-            interval: at(60),
-            ..RepairSchedule::default()
-        };
-        schedule.observe(None, at(90), wall(1_090));
-        assert_eq!(schedule.due(at(90)), None);
-        // The broker was last heard at 100 s, and the bridge notices the cut 30 s later.
-        schedule.observe(Some(at(100)), at(130), wall(1_130));
-        assert_eq!(schedule.due(at(130)), Some((wall(1_040), at(0))));
-        schedule.done(true, at(130));
-        for cut in [140, 150, 150] {
-            schedule.observe(Some(at(cut)), at(cut), wall(1_000 + cut));
-        }
-        assert_eq!(schedule.due(at(150)), Some((wall(1_080), at(40))));
     }
 }

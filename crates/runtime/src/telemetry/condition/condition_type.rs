@@ -140,6 +140,9 @@ condition_types! {
     /// A fetch of retained messages has overflowed a source, so the bridge does not repeat it after a gap.
     RetainedIncomplete "retained_incomplete", Warning, "BridgeSubscriptionRefused",
         "let the broker queue more messages than it retains for the route, and run `mqtt-bridge resync ROUTE`; or write `retained_replays: forward` in `from`, to do without these fetches";
+    /// The brokers of a two-way route have different retained messages, and the bridge cannot choose (I44).
+    RetainedDiffers "retained_differs", Warning, "BridgeRetainedDiffers",
+        "publish or delete these messages again, or run `mqtt-bridge resync ROUTE` for the direction from the broker that is right";
     /// A broker does not use QoS 2, although a route asks for it (I39).
     QosLowered "qos_lowered", Warning, "BridgeSubscriptionRefused",
         "allow QoS 2 at the broker; if it has none, declare `limits.max_qos: 1` at the session, and let the receiver tolerate duplicates";

@@ -262,6 +262,7 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         | Type::MessagesUnrouted
         | Type::ReplaysUnrecognised
         | Type::RetainedIncomplete
+        | Type::RetainedDiffers
         | Type::QosLowered
         | Type::Retiring
         | Type::Removable

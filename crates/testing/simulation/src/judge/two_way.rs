@@ -1,22 +1,25 @@
-//! Checks a two-way route. Each topic has one writer, so the truth is what that writer has published last.
+//! Checks a two-way route. If a topic has one writer, the truth is what that writer has published last. With two,
+//! the brokers only have to agree.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
-use bridge_testkit::Exception;
+use bridge_runtime::ConditionType;
+use bridge_testkit::codec::RawPublish;
+use bridge_testkit::{Exception, ProtocolLevel};
 use tokio::time::Instant;
 
 use super::{Finding, Times, faults_at};
 use crate::bridge::Bridge;
-use crate::broker::{Arrival, Record, RetainedChange, number_of};
+use crate::broker::{OverlapCopies, Record, RetainedChange, number_of};
 use crate::plan::{CLOUD, DESTINATIONS, Fault, Plan, SOURCE, Trouble, TwoWayEdit, TwoWaySetup};
 use crate::surroundings::Surroundings;
 
-/// The bridge has subscribed, and has recorded the need for a restore, this long after it has connected.
+/// The bridge has subscribed this long after it has connected.
 const START_DELAY: Duration = Duration::from_secs(3);
-/// A message of the writer needs at most this long to stop a restore, unless a fault holds it up.
-const RESTORE_DELAY: Duration = Duration::from_millis(200);
+/// A message of the writer needs at most this long to stop a repair, unless a fault holds it up.
+const ROUND_TRIP: Duration = Duration::from_millis(200);
 /// The bridge uses its store again within this time after a fault.
 const STORE_DELAY: Duration = Duration::from_secs(30);
 
@@ -27,6 +30,8 @@ struct TwoWayJudge<'a> {
     /// The broker of the writer.
     writer: BrokerSide,
     other: BrokerSide,
+    /// At the end, the condition `retained_differs` names the topic, or has no room for its name.
+    is_reported: bool,
 }
 
 struct BrokerSide {
@@ -51,6 +56,9 @@ pub fn judge_two_way(
     let (setup, file) = (plan.two_way.unwrap(), bridges[0].two_way_file().unwrap());
     let topics: BTreeSet<_> = plan.messages.iter().map(|(_, it)| &it.topic).collect();
     let mut findings = Vec::new();
+    let conditions = bridges.iter().flat_map(Bridge::present_conditions);
+    let conditions = conditions.filter(|it| it.kind == ConditionType::RetainedDiffers);
+    let reported: String = conditions.filter_map(|it| it.cause).collect();
     for topic in topics.into_iter().filter(|topic| file.takes(topic)) {
         let side = |host| {
             let (broker, topic) = (&around.brokers[host], setup.topic_at(host, topic));
@@ -68,7 +76,21 @@ pub fn judge_two_way(
             begun: times.begun,
             writer: side(writer),
             other: side(if writer == SOURCE { CLOUD } else { SOURCE }),
+            is_reported: reported.contains(&setup.topic_at(SOURCE, topic))
+                || reported.contains(" more"),
         };
+        findings.extend(judge.published_messages_cross(topic));
+        let is_different = judge.writer.retained != judge.other.retained;
+        if !is_different && reported.contains(&setup.topic_at(SOURCE, topic)) {
+            findings.push(Finding::new(
+                "I44",
+                format!("{topic} is equal, but is reported"),
+            ));
+        }
+        if TwoWaySetup::is_shared(topic) {
+            findings.extend(judge.two_writers_agree());
+            continue;
+        }
         let mut set_backs = judge.the_writer_is_never_set_back();
         let last = judge.writer.last_write();
         let is_lasting = |at: &Instant| last.is_some_and(|(written, _)| written <= *at);
@@ -83,8 +105,7 @@ pub fn judge_two_way(
         let mut lasting = set_backs.iter().filter(|(at, _)| is_lasting(at));
         let consequence = lasting.find_map(|(_, it)| it.excuse);
         findings.extend(set_backs.into_iter().map(|(_, finding)| finding));
-        findings.extend(judge.both_end_with_the_same_message(consequence));
-        findings.extend(judge.published_messages_cross(topic));
+        findings.extend(judge.both_end_with_the_same_message());
         if file.has_second_route() && writer == SOURCE && consequence.is_none() {
             findings.extend(judge.a_third_broker_has_the_message(&side(DESTINATIONS[1])));
         }
@@ -113,24 +134,10 @@ impl BrokerSide {
         })
     }
 
-    /// Each time that a bridge has published the retained message `number` here.
-    fn arrivals_of(&self, number: Option<u64>) -> impl Iterator<Item = &Arrival> {
-        let arrivals = self.record.arrivals.iter();
-        arrivals.filter(move |it| it.retain && it.topic == self.topic && it.number == number)
-    }
-
-    /// Whether this broker lacked `number` at the time `until`, and had refused a message of the topic.
-    fn has_refused(&self, number: Option<u64>, until: Instant) -> bool {
-        let arrivals = self.record.arrivals.iter();
-        let mut arrivals = arrivals.filter(|it| it.topic == self.topic && it.at <= until);
-        let is_accepted = |it: &Arrival| it.number == number && it.refusal.is_none();
-        (arrivals.clone().any(|it| it.refusal.is_some())) && !arrivals.any(is_accepted)
-    }
-
-    /// Whether the bridge has had a reason for a restore at this broker.
-    fn has_lost_a_session(&self, until: Instant) -> bool {
-        let second = self.record.sessions_begun.get(1);
-        second.is_some_and(|at| *at <= until)
+    /// Whether this broker has refused a message of the topic since `time`.
+    fn has_refused_since(&self, time: Instant) -> bool {
+        let mut arrivals = self.record.arrivals.iter();
+        arrivals.any(|it| it.topic == self.topic && it.at >= time && it.refusal.is_some())
     }
 
     /// When the first connection after `time` began, and when it ended.
@@ -179,7 +186,7 @@ impl TwoWayJudge<'_> {
                     let seen = format!(
                         "after {after:?}, the bridge has set {topic} at {host} back from {truth:?} to {number:?}"
                     );
-                    let excuse = self.excuse_for_set_back(write, (*at, *number));
+                    let excuse = self.excuse_for_set_back(write, *at);
                     findings.push((*at, Finding::new("I08", seen).unless(excuse)));
                 }
             }
@@ -187,35 +194,38 @@ impl TwoWayJudge<'_> {
         findings
     }
 
-    /// The excuse if the bridge has replaced the first of these messages with the second one.
+    /// The excuse if the bridge has replaced a message of the writer at the time `at`.
     fn excuse_for_set_back(
         &self,
         (written, truth): RetainedWrite,
-        (at, number): RetainedWrite,
+        at: Instant,
     ) -> Option<Exception> {
-        let may_restore = self.writer.has_lost_a_session(at);
-        let sent = number.and_then(|number| self.other.record.sent.get(&number));
-        let sent: Vec<_> = sent
-            .into_iter()
-            .flatten()
-            .copied()
-            .filter(|it| *it <= at)
-            .collect();
-        let missed = self.excuse_for_missed_deletion(written..at);
-        let is_ordered = self.plan.two_way.is_some_and(|it| it.is_ordered);
         // The broker of the writer may have lost that message itself.
-        let is_lost = self
-            .writer
-            .reverted()
-            .any(|it| (written..=at).contains(&it));
-        missed
-            .filter(|_| (may_restore || is_ordered) && truth.is_none())
-            .or(is_lost.then_some(Exception::RetainedOlderSave))
-            .or(self.other.excuse_for_older_save(at))
-            .or((may_restore
-                && (self.was_fetched_before(written, &sent)
-                    || self.was_restoring(number, written)))
-            .then_some(Exception::RetainedDuringRestore))
+        let is_lost = (self.writer.reverted()).any(|it| (written..=at).contains(&it));
+        let is_ambiguous = self.has_unmarked_replays(&self.other)
+            && self.other.excuse_for_older_save(at).is_some();
+        let is_held_up = |time| {
+            let mut faults = self.faults_at(time, Duration::ZERO);
+            faults.any(|it| it.silences(self.writer.host))
+        };
+        let has_crossed =
+            at <= written + ROUND_TRIP || is_held_up(written) || is_held_up(at - ROUND_TRIP);
+        let missed = self.excuse_for_missed_deletion(written..at);
+        (missed.filter(|_| truth.is_none())).or(Exception::first_of([
+            (is_lost || is_ambiguous, Exception::RetainedOlderSave),
+            (has_crossed, Exception::RetainedDuringRestore),
+        ]))
+    }
+
+    /// Whether the replays of a broker look like new messages: on MQTT 3.1.1, or without subscription identifiers.
+    fn has_unmarked_replays(&self, side: &BrokerSide) -> bool {
+        let protocol = if side.host == SOURCE {
+            self.plan.source_protocol
+        } else {
+            self.plan.protocols[0]
+        };
+        let overlap = self.plan.two_way.map(|it| it.overlap);
+        protocol == ProtocolLevel::V311 || overlap == Some(OverlapCopies::Unmarked)
     }
 
     /// The faults that last at `time`, or have ended at most `slack` before it.
@@ -230,10 +240,21 @@ impl TwoWayJudge<'_> {
     /// The excuse if the bridge had no subscription for a deletion, or has lost it with its session. The
     /// deletion was published at the start of `time`.
     fn excuse_for_missed_deletion(&self, time: Range<Instant>) -> Option<Exception> {
-        let mut arrivals = self.other.arrivals_of(None);
-        if arrivals.any(|it| time.contains(&it.at) && it.refusal.is_none()) {
+        let mut arrivals = self.other.record.arrivals.iter();
+        let latest = arrivals.rfind(|it| {
+            it.retain
+                && it.topic == self.other.topic
+                && time.contains(&it.at)
+                && it.refusal.is_none()
+        });
+        if latest.is_some_and(|it| it.number.is_none()) {
             return None;
         }
+        self.excuse_for_gap(time)
+    }
+
+    /// The same for any message.
+    fn excuse_for_gap(&self, time: Range<Instant>) -> Option<Exception> {
         let is_retired = |it: &Trouble| {
             matches!(
                 it,
@@ -250,7 +271,13 @@ impl TwoWayJudge<'_> {
         let is_delayed = reconnects || self.store_fails_at(time.start);
         let may_be_retired = self.faults_at(time.start, START_DELAY).any(is_retired)
             || (is_delayed && self.plan.has(is_retired));
+        let is_qos_0 =
+            |(at, it): &(Duration, RawPublish)| self.begun + *at == time.start && it.qos == 0;
         Exception::first_of([
+            (
+                reconnects && self.plan.messages.iter().any(is_qos_0),
+                Exception::LostQos0,
+            ),
             (
                 self.plan.ephemeral && reconnects,
                 Exception::EphemeralSession,
@@ -261,40 +288,6 @@ impl TwoWayJudge<'_> {
                 Exception::SourceLostData,
             ),
         ])
-    }
-
-    /// Whether a restore had fetched a message when the writer published at `written`. The other broker has
-    /// `sent` that message at these times.
-    fn was_fetched_before(&self, written: Instant, sent: &[Instant]) -> bool {
-        // After a real loss, an earlier restore may still wait in the queue. It waits in memory while the
-        // store fails.
-        let may_wait = |at: &&Instant| {
-            self.writer.emptied().any(|emptied| emptied <= **at)
-                || self
-                    .faults_at(**at, Duration::ZERO)
-                    .any(Trouble::affects_the_store)
-        };
-        let is_held_up =
-            |it: &Trouble| it.silences(SOURCE) || it.silences(CLOUD) || it.affects_the_store();
-        let mut fetches = sent.iter().filter(may_wait).chain(sent.last());
-        fetches.any(|at| {
-            *at <= written + RESTORE_DELAY || self.faults_at(*at, Duration::ZERO).any(is_held_up)
-        })
-    }
-
-    /// Whether a restore of `number` may have waited in the queue when the writer published at `written`. The
-    /// bridge had sent it before, and the broker has refused it, or the process has ended soon after.
-    fn was_restoring(&self, number: Option<u64>, written: Instant) -> bool {
-        let mut earlier = self.writer.arrivals_of(number);
-        let is_cut_off = |at: Instant| {
-            let mut ends = self
-                .plan
-                .faults
-                .iter()
-                .filter(|it| it.trouble.ends_the_process());
-            ends.any(|it| (at..at + STORE_DELAY).contains(&(self.begun + it.at)))
-        };
-        earlier.any(|it| it.at <= written && (it.refusal.is_some() || is_cut_off(it.at)))
     }
 
     /// The excuse if the bridge has replaced the writer's message `number` with an older one that was
@@ -310,43 +303,55 @@ impl TwoWayJudge<'_> {
         let mut writes = writes.skip_while(|(_, other)| *other != Some(number));
         let (write, next) = writes.next().zip(writes.next())?;
         let is_older = next.1.is_some_and(|other| other < number);
-        self.excuse_for_set_back(write, next).filter(|_| is_older)
+        self.excuse_for_set_back(write, next.0).filter(|_| is_older)
     }
 
-    /// Whether a broker has lost its data after `written`, and the bridge could not notice or record that.
-    fn has_missed_a_loss(&self, written: Instant) -> bool {
-        [&self.writer, &self.other].into_iter().any(|side| {
-            let losses = side.emptied().filter(|at| *at >= written);
-            let mut connections = losses.filter_map(|at| side.next_connection(at));
-            connections.any(|(begun, ended)| {
-                let is_unsaved = |end| end <= begun + START_DELAY || self.store_fails_at(end);
-                self.plan.ephemeral || ended.is_some_and(is_unsaved)
-            })
-        })
-    }
-
-    /// I08: the other broker ends with the retained message of the writer's broker.
-    fn both_end_with_the_same_message(&self, consequence: Option<Exception>) -> Option<Finding> {
+    /// I44: both brokers end with the same retained message. If they cannot, a condition names the topic.
+    fn both_end_with_the_same_message(&self) -> Option<Finding> {
         let (writer, other) = (&self.writer, &self.other);
         let (written, truth) = writer
             .last_write()
             .filter(|_| writer.retained != other.retained)?;
         let missed = self.excuse_for_missed_deletion(written..Instant::now());
-        let is_unnoticed = self.has_missed_a_loss(written);
-        let mut losses = writer.emptied().filter(|at| *at >= written);
-        // The restore cannot bring a message that its source has refused, and it must not bring an older one.
+        // A restore cannot bring a message that its source has refused, and it must not bring an older one.
         let was_refused =
-            writer.retained.is_none() && losses.any(|at| other.has_refused(truth, at));
-        let older_save = |side: &BrokerSide| side.excuse_for_older_save(Instant::now());
-        let excuse = consequence
-            .or(older_save(writer).or(older_save(other)))
-            .or(missed.filter(|_| truth.is_none()))
-            .or((is_unnoticed || was_refused).then_some(Exception::RetainedRestoreInterrupted));
+            writer.emptied().any(|at| at >= written) && other.has_refused_since(written);
+        let is_lost = writer.retained.is_none() && writer.reverted().next().is_some();
+        let excuse = missed.filter(|_| truth.is_none()).or(Exception::first_of([
+            (is_lost, Exception::RetainedOlderSave),
+            (was_refused, Exception::RetainedRestoreInterrupted),
+        ]));
         let seen = format!(
-            "{} ends with {:?} at {}, but with {:?} at {}",
-            writer.topic, writer.retained, writer.host, other.retained, other.host
+            "{} ends with {:?} at {}, but with {:?} at {}; reported: {}",
+            writer.topic,
+            writer.retained,
+            writer.host,
+            other.retained,
+            other.host,
+            self.is_reported
         );
-        Some(Finding::new("I08", seen).unless(excuse))
+        Some(Finding::new("I08", seen).unless(excuse.filter(|_| self.is_reported)))
+    }
+
+    /// I44: the brokers of a topic with two writers end with the same retained message. A condition may name it
+    /// instead, if a broker may have deleted it, or if the bridge has never carried a message of it.
+    fn two_writers_agree(&self) -> Option<Finding> {
+        let sides = [&self.writer, &self.other];
+        let has_carried = |side: &BrokerSide| {
+            let mut arrivals = side.record.arrivals.iter();
+            arrivals.any(|it| it.retain && it.topic == side.topic)
+        };
+        let is_unknown =
+            sides.iter().any(|it| it.retained.is_none()) || !sides.into_iter().all(has_carried);
+        if self.writer.retained == self.other.retained || (is_unknown && self.is_reported) {
+            return None;
+        }
+        let (topic, values) = (&self.writer.topic, sides.map(|it| (it.host, it.retained)));
+        let seen = format!(
+            "{topic} ends with {values:?}; reported: {}",
+            self.is_reported
+        );
+        Some(Finding::new("I44", seen))
     }
 
     /// I08: a one-way route of the same session brings the last message of the writer to its destination.
@@ -373,10 +378,14 @@ impl TwoWayJudge<'_> {
     /// I07: a message that the bridge has got as a new one and has acknowledged reaches the other broker. Without the
     /// retain flag, it never comes back.
     fn published_messages_cross(&self, topic: &str) -> Vec<Finding> {
-        let messages = self.plan.messages.iter().map(|(_, it)| it);
         let record = &self.writer.record;
         let mut findings = Vec::new();
-        for message in messages.filter(|it| it.topic == topic) {
+        for (at, message) in self
+            .plan
+            .messages
+            .iter()
+            .filter(|(_, it)| it.topic == topic)
+        {
             let Some(number) = number_of(&message.payload) else {
                 continue;
             };
@@ -394,7 +403,12 @@ impl TwoWayJudge<'_> {
                     "{number} was acknowledged, but has not reached {}",
                     self.other.host
                 );
-                let excuse = self.excuse_for_replacing(number);
+                // There, the bridge also acknowledges the replay of a message that it has missed.
+                let gap = self.excuse_for_gap(self.begun + *at..Instant::now());
+                let is_replay = message.retain && self.has_unmarked_replays(&self.writer);
+                let excuse = self
+                    .excuse_for_replacing(number)
+                    .or(gap.filter(|_| is_replay));
                 findings.push(Finding::new("I07", seen).unless(excuse));
             }
             if !message.retain && has_got(&self.writer) {

@@ -63,7 +63,7 @@ impl Plan {
         let mut protocol = || draw.pick(&[ProtocolLevel::V5, ProtocolLevel::V311]);
         Self {
             seed,
-            source_protocol: ProtocolLevel::V5,
+            source_protocol: protocol(),
             protocols: [protocol(), protocol()],
             bottleneck: None,
             mode: draw.pick(&[DeliveryMode::StoreAndForward, DeliveryMode::Outbox]),

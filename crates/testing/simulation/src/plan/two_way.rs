@@ -1,5 +1,5 @@
-//! Worlds with a two-way route. Each topic has one writer: a client at the plant, which is
-//! the source, or a client in the cloud.
+//! Worlds with a two-way route. A topic is written by a client at the plant, which is
+//! the source, by a client in the cloud, or by both.
 
 use std::time::Duration;
 
@@ -21,6 +21,9 @@ pub const CLOUD: &str = DESTINATIONS[0];
 const FILTERS: [&[&str]; 4] = [&["t/+/a"], &["t/+/a", "t/+/b"], &["t/+/+"], &["t/#"]];
 /// The last levels of the topics. The level before is the host of the writer.
 const LEVELS: [&str; 3] = ["a", "b", "c"];
+/// In the plan, this follows the host of the writer if the other broker has a writer too. At the brokers, both are
+/// replaced with `both`.
+const SHARED: &str = "-both";
 
 /// The first version of the route.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,7 +74,7 @@ pub struct TwoWayFile {
 impl TwoWaySetup {
     /// The broker at which a topic of the plan is written.
     pub fn writer_of(topic: &str) -> &'static str {
-        if topic.split('/').nth(1) == Some(CLOUD) {
+        if topic.split(['/', '-']).nth(1) == Some(CLOUD) {
             CLOUD
         } else {
             SOURCE
@@ -80,7 +83,13 @@ impl TwoWaySetup {
 
     /// The name that a topic of the plan has at the broker `host`.
     pub fn topic_at(self, host: &str, topic: &str) -> String {
+        let topic = topic.replace(&format!("{}{SHARED}", Self::writer_of(topic)), "both");
         format!("{}{topic}", if host == CLOUD { self.prefix() } else { "" })
+    }
+
+    /// Whether clients at both brokers write a topic of the plan.
+    pub fn is_shared(topic: &str) -> bool {
+        topic.contains(SHARED)
     }
 
     const fn prefix(self) -> &'static str {
@@ -265,9 +274,19 @@ impl Draw {
         let times = (0..self.between(10, 60)).map(|_| self.time_within(span));
         let mut times: Vec<_> = times.collect();
         times.sort_unstable();
+        let (has_shared, has_qos_0) = (self.one_in(3), self.one_in(3));
         let message = |(number, at): (u64, Duration)| {
-            let topic = format!("t/{}/{}", self.pick(&[SOURCE, CLOUD]), self.pick(&LEVELS));
+            let shared = if has_shared && self.one_in(2) {
+                SHARED
+            } else {
+                ""
+            };
+            let (writer, level) = (self.pick(&[SOURCE, CLOUD]), self.pick(&LEVELS));
+            let topic = format!("t/{writer}{shared}/{level}");
             let mut publish = RawPublish::new(topic, format!("{number} "));
+            if has_qos_0 && self.one_in(2) {
+                publish.qos = 0;
+            }
             publish.retain = !self.one_in(4);
             if publish.retain && self.one_in(12) {
                 publish.payload = Bytes::new();

@@ -38,6 +38,8 @@ pub(in crate::receive) struct FilterLedger {
     resumed: bool,
     /// The broker supports subscription identifiers and wildcards.
     can_fetch: bool,
+    /// The broker has accepted the bridge bit of MQTT 3.1.1.
+    pub(in crate::receive) has_bridge_bit: bool,
     wanted: Arc<DesiredSubscriptions>,
     /// The filters that the broker may have, as saved on this connection.
     saved: Option<FilterAudiences>,
@@ -74,6 +76,7 @@ impl FilterLedger {
             config,
             resumed,
             can_fetch,
+            has_bridge_bit: false,
             wanted: Arc::default(),
             saved: None,
             stale: Vec::new(),
@@ -248,6 +251,19 @@ impl FilterLedger {
 
     // === retained messages ===
 
+    /// The filters that the broker had before `filter`, if that one is new.
+    pub(in crate::receive) fn earlier_than(
+        &self,
+        filter: &TopicFilter,
+    ) -> Option<Arc<[TopicFilter]>> {
+        if !self.new.contains(filter.as_str()) || (self.is_fresh && self.resumed) {
+            return None;
+        }
+        let wanted = self.wanted.subscriptions.iter().map(|it| &it.filter);
+        let kept = wanted.filter(|it| !self.new.contains(it.as_str())).cloned();
+        Some(kept.chain(self.stale_filters()).collect())
+    }
+
     /// Whether the broker has to send the retained messages for `filter` again, although it already
     /// has the subscription.
     pub(in crate::receive) fn wants_retained(&self, filter: &TopicFilter) -> bool {
@@ -282,13 +298,20 @@ impl FilterLedger {
         }
     }
 
-    /// Whether the session is resumed, and the retain flag will decide that messages for `filter` are
+    /// Whether the session is resumed, and the retain flag or the records will decide that messages for `filter` are
     /// dropped as replays.
-    pub(in crate::receive) fn drops_by_flag(&self, filter: &TopicFilter) -> bool {
+    pub(in crate::receive) fn drops_replays(&self, filter: &TopicFilter) -> bool {
         self.resumed
             && self.config.protocol == Protocol::V311
-            && !self.config.bridge_bit
+            && (!self.has_bridge_bit || self.catches_up_by_renewal(filter))
             && matches!(self.replay_plan(filter), ReplayPlan::Plain(Some(_)))
+    }
+
+    /// Whether `filter` catches up with replays that look like new messages. All its bindings get the changed ones.
+    pub(in crate::receive) fn catches_up_by_renewal(&self, filter: &TopicFilter) -> bool {
+        self.has_bridge_bit
+            && self.wanted.catching_up.contains(filter)
+            && self.wanted.skipped_by(filter) == SkippedBy::None
     }
 
     /// Records that the broker has granted a subscription. Returns whether the record changes.
@@ -344,7 +367,7 @@ impl FilterLedger {
     fn has_no_local(&self, subscription: &Subscription) -> bool {
         let is_requested = match self.config.protocol {
             Protocol::V5 => subscription.no_local,
-            Protocol::V311 => self.config.bridge_bit,
+            Protocol::V311 => self.has_bridge_bit,
         };
         is_requested && subscription.filter.share_group().is_none()
     }

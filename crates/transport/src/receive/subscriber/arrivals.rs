@@ -55,6 +55,8 @@ impl SubscriberMachine {
         let arrival = ArrivalPath::Regular {
             replay,
             is_repeated,
+            // It may belong to a restore of an earlier connection.
+            if_unchanged: self.tracker.take_if_unchanged().filter(|_| !is_repeated),
         };
         ReceivedMessage::Taken(arrival, None)
     }

@@ -8,13 +8,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    FetchPurpose, FilterTrie, Name, QoS, ReasonCode, RetainedError, RetainedRequest, Subscription,
-    TopicFilter,
+    FetchPurpose, FilterTrie, Name, QoS, ReasonCode, RetainedError, RetainedReplay,
+    RetainedRequest, SourceWindow, Subscription, TopicFilter,
 };
-use bridge_mqtt::RetainHandling;
+use bridge_mqtt::{Protocol, RetainHandling};
+use bridge_retained::{ReplayCause, ReplayRule, USUAL_QUEUE_LIMIT};
 use tracing::{info, warn};
 
 use super::{
@@ -24,8 +26,6 @@ use super::{
 use crate::connection::{MAX_FILTERS_PER_REQUEST, SubscribeError};
 use crate::receive::subscribe::ledger::ReplayPlan;
 use crate::receive::values::fetched::{Fetch, respelled};
-use crate::receive::values::replays::USUAL_QUEUE_LIMIT;
-use crate::retained::ReplayRule;
 
 /// How long a session waits for its retained messages before it counts as subscribed, and
 /// publishes.
@@ -40,6 +40,8 @@ const QUEUE_PAUSE: Duration = Duration::from_millis(100);
 const MAX_QUEUE_PAUSES: u8 = 10;
 /// The smallest window that brokers have by default. A backlog waits only behind a full window.
 const SMALL_WINDOW: u64 = 20;
+/// The largest one.
+const LARGE_WINDOW: u64 = 100;
 /// Published messages wait behind the retained messages. A fetch that takes longer than this is
 /// reported.
 const SLOW_FETCH: Duration = Duration::from_secs(3);
@@ -72,6 +74,9 @@ pub(super) enum FetchStep {
     AwaitQueue(u8, Option<QuietSince>),
     /// Waits for the end of a replay whose last retained message has no mark. The wait began at this time.
     AwaitPause(Duration, Option<QuietSince>),
+    /// The same for the replays of new two-way subscriptions, with pings, so that the session is ready sooner. The
+    /// time is that of the latest replay.
+    AwaitFirstReplays(Duration, Option<QuietSince>),
 }
 
 /// The line at the beginning of a pause.
@@ -183,6 +188,9 @@ impl SubscriberMachine {
             FetchStep::Finish => self.finish_job(),
             FetchStep::AwaitQueue(left, before) => self.await_queue(left, before),
             FetchStep::AwaitPause(begun, before) => self.await_pause(begun, before),
+            FetchStep::AwaitFirstReplays(latest, before) => {
+                self.await_first_replays(latest, before);
+            }
         }
         None
     }
@@ -224,18 +232,16 @@ impl SubscriberMachine {
             Ok(asked) if !asked.is_empty() => {
                 self.backoff.allow_one_more();
                 let mut fetch = Fetch::new(asked, Some(request.bindings));
-                match request.purpose {
-                    FetchPurpose::Restore | FetchPurpose::Precaution | FetchPurpose::Resync => {
-                        fetch.takes_own = true;
-                    }
-                    FetchPurpose::AfterBacklog => {}
-                    FetchPurpose::CatchUp => {
-                        let filters = fetch.subscriptions.iter().map(|it| (&it.filter, ()));
-                        fetch.skips_forwarded = filters.collect();
-                    }
+                if matches!(
+                    request.purpose,
+                    FetchPurpose::CatchUp | FetchPurpose::Compare
+                ) {
+                    let filters = fetch.subscriptions.iter().map(|it| (&it.filter, ()));
+                    fetch.skips_forwarded = filters.collect();
                 }
+                self.connection.is_comparing |= request.purpose == FetchPurpose::Compare;
                 fetch.written_since = request.written_since;
-                fetch.is_routine = request.purpose.is_routine();
+                fetch.purpose = Some(request.purpose);
                 let reason = FetchReason::Requested {
                     purpose: request.purpose,
                     dropped_before: self.line.dropped_qos0,
@@ -276,6 +282,8 @@ impl SubscriberMachine {
         }
         if request.purpose == FetchPurpose::CatchUp {
             asked.retain(|it| wanted.catching_up.contains(&it.filter));
+            let ledger = &self.connection.ledger;
+            asked.retain(|it| ledger.can_fetch() || ledger.catches_up_by_renewal(&it.filter));
             asked.retain(|it| !self.connection.fetched_for_all.contains(&it.filter));
         }
         Ok(asked)
@@ -390,7 +398,7 @@ impl SubscriberMachine {
         for (asked, code) in request.iter().zip(codes) {
             if !code.is_refusal() {
                 job.granted.insert(asked.filter.clone());
-            } else if !self.fetches.latest().is_routine {
+            } else if !self.fetches.latest().is_repeated() {
                 info!(
                     event = "retained_fetch_refused",
                     session = %self.config.name,
@@ -406,13 +414,13 @@ impl SubscriberMachine {
     fn fetch_received(&mut self) {
         self.backoff.survived();
         let took = self.line.now.saturating_sub(self.backoff.requested_at());
-        let is_routine = self.fetches.latest().is_routine;
+        let is_routine = self.fetches.latest().is_repeated();
         // The reconnect after a slow routine fetch would cause the next one. So only a large one counts, and is the last.
         let least = if is_routine { USUAL_QUEUE_LIMIT } else { 1 };
         if took > SLOW_FETCH && self.fetches.values() >= least {
             self.connection.was_slow = true;
             if is_routine {
-                self.effects.push_back(Effect::Overflowed(true));
+                self.effects.push_back(Effect::Overflowed);
             }
             warn!(
                 event = "retained_fetch_slow",
@@ -436,8 +444,12 @@ impl SubscriberMachine {
         let fetch = self.fetches.latest();
         (fetch.ended, job.has_backlog) = (Some(self.line.now), fetch.passed_backlog);
         self.backoff.completed(fetch.values);
-        // A renewal would bring all retained messages as new ones, which is too much for each gap.
-        if !fetch.is_repetition() && !fetch.is_routine {
+        // A renewal brings all retained messages as new ones. That is too much for each gap, unless the records
+        // leave out the unchanged ones.
+        let ledger = &self.connection.ledger;
+        let may_renew = !fetch.purpose.is_some_and(FetchPurpose::is_routine)
+            || (fetch.subscriptions.iter()).all(|it| ledger.catches_up_by_renewal(&it.filter));
+        if may_renew && !fetch.is_repetition() {
             let denied = fetch
                 .subscriptions
                 .iter()
@@ -456,7 +468,7 @@ impl SubscriberMachine {
             // Wait until an earlier replay has ended, or its remaining messages would be counted
             // for this one.
             let pause = FetchStep::AwaitPause(self.line.now, None);
-            let pause = self.tracker.flag_is_proof().then_some(pause);
+            let pause = (self.config.protocol == Protocol::V311).then_some(pause);
             let rest = [
                 FetchStep::SendRenewal,
                 FetchStep::AwaitRenewal,
@@ -509,19 +521,58 @@ impl SubscriberMachine {
     /// What the bindings get of the known retained messages that the regular subscription for `filter` brings.
     pub(super) fn replay_rule(&mut self, filter: &TopicFilter) -> ReplayRule {
         let skips_forwarded = self.connection.ledger.has_same_receivers(filter);
-        match self.connection.job.as_ref().map(|job| &job.reason) {
-            Some(FetchReason::Requested { .. }) => self.fetches.latest().rule(false),
-            _ => ReplayRule {
-                skips_forwarded,
-                own_receivers: None,
-            },
+        let job = self.connection.job.as_ref();
+        // After a fetch that has found nothing, a message is most likely a new one.
+        let has_replays = job.is_none_or(|job| job.is_denied);
+        let mut rule = ReplayRule {
+            skips_forwarded,
+            ..ReplayRule::default()
+        };
+        if self.is_serving_request() {
+            rule = self.fetches.latest().rule(false);
+        } else if let Some(earlier) = self.connection.ledger.earlier_than(filter) {
+            rule.cause = ReplayCause::NewSubscription(earlier);
+            self.connection.has_first_replays |= has_replays;
         }
+        if !has_replays {
+            rule.cause = ReplayCause::Renewal;
+        }
+        rule
+    }
+
+    pub(super) fn is_serving_request(&self) -> bool {
+        let job = self.connection.job.as_ref();
+        job.is_some_and(|job| matches!(job.reason, FetchReason::Requested { .. }))
+    }
+
+    /// Who gets those replays of the regular subscription `asked` that the bindings have already; `None` if the
+    /// records do not decide. Behind a backlog, they could drop a new message that repeats the state of its topic.
+    pub(super) fn replay_if_unchanged(&mut self, asked: &Subscription) -> Option<RetainedReplay> {
+        if !self.connection.ledger.catches_up_by_renewal(&asked.filter) {
+            return None;
+        }
+        let nobody = RetainedReplay::new(Some(Arc::default()), asked.qos);
+        if !self.is_serving_request() {
+            let has_same_receivers = self.connection.ledger.has_same_receivers(&asked.filter);
+            let can_match = self.connection.had_records && has_same_receivers;
+            return (can_match && !self.connection.may_have_backlog).then_some(nobody);
+        }
+        let fetch = self.fetches.latest();
+        if fetch.purpose == Some(FetchPurpose::CatchUp) {
+            return Some(nobody);
+        }
+        Some(RetainedReplay {
+            bindings: fetch.receivers.clone(),
+            written_since: fetch.written_since,
+            ..nobody
+        })
     }
 
     fn await_queue(&mut self, left: u8, before: Option<QuietSince>) {
         let now = self.quiet_since(self.line.received);
         if before.is_some_and(|it| it.is_acknowledged && it.arrived == now.arrived) {
             self.tracker.drained();
+            self.connection.may_have_backlog = false;
         } else if let Some(left) = left.checked_sub(1) {
             let again = FetchStep::AwaitQueue(left, Some(now));
             self.then([AgendaItem::Sleep(QUEUE_PAUSE), again.into()]);
@@ -542,6 +593,27 @@ impl SubscriberMachine {
                 FetchStep::AwaitPause(begun, Some(now)).into(),
             ]),
         }
+    }
+
+    fn await_first_replays(&mut self, latest: Duration, before: Option<QuietSince>) {
+        if !self.connection.has_first_replays {
+            return;
+        }
+        let open = &self.line.unacknowledged;
+        let now = QuietSince {
+            arrived: self.tracker.arrived(),
+            is_acknowledged: open.end.saturating_sub(open.start) < SourceWindow::SMALLEST,
+        };
+        let (latest, pause) = match before.filter(|it| it.arrived == now.arrived) {
+            Some(before) if before.is_acknowledged || self.line.now >= latest + BUSY_PAUSE => {
+                self.connection.has_first_replays = false;
+                return self.effects.push_back(Effect::EndCauses);
+            }
+            Some(_) => (latest, QUEUE_PAUSE),
+            None => (self.line.now, Duration::ZERO),
+        };
+        let again = FetchStep::AwaitFirstReplays(latest, Some(now));
+        self.then([AgendaItem::Sleep(pause), AgendaItem::Ping, again.into()]);
     }
 
     const fn quiet_since(&self, arrived: u64) -> QuietSince {
@@ -585,8 +657,20 @@ impl SubscriberMachine {
         } else {
             Ok(values)
         };
-        if purpose == FetchPurpose::Resync && result.is_ok() {
-            self.effects.push_back(Effect::Overflowed(false));
+        // A broker with the usual limit sends that many replays, and those that fit into its window.
+        let is_cut_off = (USUAL_QUEUE_LIMIT..=USUAL_QUEUE_LIMIT + LARGE_WINDOW).contains(&renewed);
+        let has_arrived = matches!(result, Ok(_) | Err(RetainedError::Unrecognised { .. }));
+        match purpose {
+            FetchPurpose::Resync if has_arrived && !is_cut_off => {
+                self.effects.push_back(Effect::Resynced);
+            }
+            FetchPurpose::Compare | FetchPurpose::CatchUp | FetchPurpose::Precaution => {
+                self.effects.push_back(Effect::EndCauses);
+                if is_cut_off {
+                    self.effects.push_back(Effect::Overflowed);
+                }
+            }
+            _ => {}
         }
         self.reply(job.id, result);
     }
@@ -609,7 +693,7 @@ impl SubscriberMachine {
         let values = self.fetches.values();
         // Without any retained message, a dead line is the more likely cause.
         if values > 0 {
-            self.effects.push_back(Effect::Overflowed(true));
+            self.effects.push_back(Effect::Overflowed);
         }
         self.abort_job(RetainedError::Incomplete { values });
     }

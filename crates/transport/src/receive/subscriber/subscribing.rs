@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use bridge_core::{ReasonCode, SourceState, Subscription, TopicFilter};
 use bridge_mqtt::{Protocol, RetainHandling};
+use bridge_retained::ReplayRule;
 use tracing::{info, warn};
 
 use super::{
@@ -20,7 +21,6 @@ use crate::receive::subscribe::known_filters::FilterAudiences;
 use crate::receive::subscribe::ledger::ReplayPlan;
 use crate::receive::subscribe::status::unsupported_code;
 use crate::receive::values::fetched::REGULAR_IDENTIFIER;
-use crate::retained::ReplayRule;
 
 /// The broker had no such subscription: MQTT 5 §3.11.3.
 const NO_SUBSCRIPTION_EXISTED: ReasonCode = ReasonCode::new(0x11);
@@ -281,6 +281,7 @@ impl SubscriberMachine {
             SubscribeStep::EndReplaced.into(),
             SubscribeStep::Report.into(),
             FetchStep::First.into(),
+            FetchStep::AwaitFirstReplays(self.line.now, None).into(),
             SubscribeStep::Announce.into(),
         ]);
     }
@@ -301,7 +302,7 @@ impl SubscriberMachine {
             ledger.replay_plan(&a.filter) == ledger.replay_plan(&b.filter)
                 && !(ledger.is_changed(&a.filter) || ledger.is_changed(&b.filter))
         };
-        let waits = (due.iter().flatten()).any(|asked| ledger.drops_by_flag(&asked.filter));
+        let waits = (due.iter().flatten()).any(|asked| ledger.drops_replays(&asked.filter));
         let requests = due.iter().flat_map(|request| request.chunk_by(are_alike));
         let requests = requests.map(|request| SubscribeStep::Request(request.to_vec()).into());
         let wait = waits.then(|| FetchStep::await_queue().into());
@@ -427,10 +428,6 @@ impl SubscriberMachine {
                 self.expect_replays(&asked.clone());
                 return false;
             }
-            Waiting::SubAck(SubscribePurpose::Fetch(..)) => {
-                self.effects.push_back(Effect::BeginFetch);
-                return false;
-            }
             _ => return false,
         };
         let (now, is_resuming) = (self.line.now, self.connection.is_resuming);
@@ -438,14 +435,19 @@ impl SubscriberMachine {
         let is_checked = (self.connection.job.as_ref()).is_some_and(|job| !job.is_denied());
         let may_skip = self.connection.had_records && !is_checked;
         for asked in &subscriptions {
-            self.tracker.request(&asked.filter, receivers.clone());
+            let if_unchanged = self.replay_if_unchanged(asked);
+            let skips_unchanged = if_unchanged.is_some();
+            (self.tracker).request(&asked.filter, receivers.clone(), if_unchanged);
+            if self.connection.ledger.has_bridge_bit && !self.is_serving_request() {
+                self.connection.fetched_for_all.insert(asked.filter.clone());
+            }
             if self.expect_replays(asked) && may_skip {
                 // The session may leave out some replays, so a restore needs a fetch of its own. A denied
                 // fetch has counted itself too early.
                 if self.connection.job.is_some() && receivers.is_none() {
                     self.sent_to_all.remove(&asked.filter);
                 }
-            } else if receivers.is_none() && !(is_resuming && may_exist) {
+            } else if receivers.is_none() && !(skips_unchanged || (is_resuming && may_exist)) {
                 self.sent_to_all.insert(asked.filter.clone(), now);
             }
         }
@@ -532,7 +534,7 @@ impl SubscriberMachine {
             self.replays = Some(ReplayProgress::Quiet);
             let rule = ReplayRule {
                 skips_forwarded: true,
-                own_receivers: None,
+                ..ReplayRule::default()
             };
             let expect = |filter| Effect::ExpectReplays(filter, rule.clone());
             self.effects.extend(filters.into_iter().map(expect));

@@ -62,6 +62,7 @@ fn start(connack: ConnAck) -> SubscriberEvent {
         endpoint: "broker".to_owned(),
         client_id: "bridge".to_owned(),
         connack,
+        has_bridge_bit: false,
         last_close: CloseCause::LineBroke,
     })
 }

@@ -11,11 +11,12 @@ use std::num::NonZeroU32;
 use std::time::Duration;
 
 use bridge_core::{
-    FilterTrie, Message, QoS, RetainedReplay, Subscription, Timestamp, TopicFilter, digest_of,
+    FetchPurpose, FilterTrie, Message, QoS, RetainedReplay, Subscription, Timestamp, TopicFilter,
+    digest_of,
 };
+use bridge_retained::{ReplayCause, ReplayRule};
 
 use super::replays::{END_AFTER, MAX_TOPICS, Receivers};
-use crate::retained::ReplayRule;
 
 /// The identifier of a regular subscription that needs no other one. A broker may send one copy for
 /// several subscriptions, and this copy must not look like that of a fetch.
@@ -38,12 +39,10 @@ pub(in crate::receive) struct Fetch {
     pub(in crate::receive) receivers: Receivers,
     /// The topics on which a retained message that has crossed a two-way route before is left out.
     pub(in crate::receive) skips_forwarded: FilterTrie<()>,
-    /// On two-way topics too, the fetch takes the retained messages that the bridge itself has published.
-    pub(in crate::receive) takes_own: bool,
+    /// `None` for the fetch of a new subscription or binding.
+    pub(in crate::receive) purpose: Option<FetchPurpose>,
     /// See [`RetainedReplay::written_since`].
     pub(in crate::receive) written_since: Option<Timestamp>,
-    /// See [`FetchPurpose::is_routine`](bridge_core::FetchPurpose::is_routine).
-    pub(in crate::receive) is_routine: bool,
     /// Messages may have waited at the broker when it sent the retained messages.
     pub(in crate::receive) passed_backlog: bool,
     /// How many retained messages have arrived.
@@ -181,10 +180,27 @@ impl Fetch {
 
     /// What the receivers get of the known retained messages of two-way topics.
     pub(in crate::receive) fn rule(&self, skips_forwarded: bool) -> ReplayRule {
-        ReplayRule {
+        let mut rule = ReplayRule {
             skips_forwarded,
-            own_receivers: self.receivers.clone().filter(|_| self.takes_own),
+            ..ReplayRule::default()
+        };
+        match self.purpose {
+            Some(FetchPurpose::Restore | FetchPurpose::Precaution | FetchPurpose::Resync) => {
+                rule.own_receivers.clone_from(&self.receivers);
+                rule.is_resync = self.purpose == Some(FetchPurpose::Resync);
+            }
+            Some(FetchPurpose::Compare) => {
+                rule.skips_forwarded = true;
+                rule.cause = ReplayCause::Comparison(self.receivers.clone().unwrap_or_default());
+            }
+            Some(FetchPurpose::AfterBacklog | FetchPurpose::CatchUp) | None => {}
         }
+        rule
+    }
+
+    /// Whether each lost connection can cause this fetch.
+    pub(in crate::receive) fn is_repeated(&self) -> bool {
+        (self.purpose).is_some_and(|it| it.is_routine() || it == FetchPurpose::Compare)
     }
 
     /// The subscriptions that have got no retained message.
@@ -223,8 +239,7 @@ impl Fetch {
         (!to_verify.is_empty()).then(|| Self {
             to_verify: Some(to_verify),
             skips_forwarded: self.skips_forwarded.clone(),
-            takes_own: self.takes_own,
-            is_routine: self.is_routine,
+            purpose: self.purpose,
             written_since: self.written_since,
             ..Self::new(found.collect(), self.receivers.clone())
         })

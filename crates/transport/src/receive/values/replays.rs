@@ -11,9 +11,8 @@ use std::time::Duration;
 use bridge_core::{
     BindingKey, FilterTrie, Message, QoS, RetainedReplay, Topic, TopicFilter, digest_of,
 };
+use bridge_retained::USUAL_QUEUE_LIMIT;
 
-/// Many brokers queue this many messages for a client by default, and drop further ones.
-pub(in crate::receive) const USUAL_QUEUE_LIMIT: u64 = 1_000;
 /// How many topics of one replay are remembered.
 pub(in crate::receive) const MAX_TOPICS: usize = 100_000;
 /// A replay is over when no retained message has arrived for this long.
@@ -27,8 +26,8 @@ pub(in crate::receive) type Receivers = Option<Arc<[BindingKey]>>;
 pub(in crate::receive) struct ReplayTracker {
     /// Whether the broker clears the retain flag of the published messages that it sends at once.
     flag_is_proof: bool,
-    /// The replays that have not begun yet.
-    requested: Vec<(TopicFilter, Receivers)>,
+    /// The replays that have not begun yet, each with [`FilterReplay::if_unchanged`].
+    requested: Vec<(TopicFilter, Receivers, Option<RetainedReplay>)>,
     /// The latest replay of each filter, the oldest first.
     latest: Vec<FilterReplay>,
     /// Their indexes; `None` from a change of the list until the next retained message.
@@ -40,6 +39,8 @@ pub(in crate::receive) struct ReplayTracker {
     has_stray_flags: bool,
     /// How many retained messages have arrived in all replays.
     arrived: u64,
+    /// [`FilterReplay::if_unchanged`], if the latest message is the first one of its topic.
+    if_unchanged: Option<RetainedReplay>,
     /// A filter whose replay has just reached [`USUAL_QUEUE_LIMIT`].
     at_limit: Option<TopicFilter>,
 }
@@ -52,6 +53,8 @@ struct FilterReplay {
     /// A message with the retain flag belongs to this replay. That ends with the connection: aedes
     /// keeps the flag on the messages that it queues.
     owns_flag: bool,
+    /// The first message of each topic counts as this replay if the bindings have it already.
+    if_unchanged: Option<RetainedReplay>,
     /// The digests of the topics that have arrived, until the replay is over.
     topics: HashSet<u64>,
     values: u64,
@@ -71,6 +74,15 @@ impl ReplayTracker {
         self.flag_is_proof
     }
 
+    pub(in crate::receive) const fn set_flag_is_proof(&mut self, flag_is_proof: bool) {
+        self.flag_is_proof = flag_is_proof;
+    }
+
+    /// The replay that the message of the last [`Self::classify`] is, if the bindings have it already.
+    pub(in crate::receive) const fn take_if_unchanged(&mut self) -> Option<RetainedReplay> {
+        self.if_unchanged.take()
+    }
+
     pub(in crate::receive) const fn arrived(&self) -> u64 {
         self.arrived
     }
@@ -83,13 +95,19 @@ impl ReplayTracker {
 
     /// A SUBSCRIBE is about to be sent, for which the broker sends its retained messages to
     /// `receivers`.
-    pub(in crate::receive) fn request(&mut self, filter: &TopicFilter, receivers: Receivers) {
-        self.requested.push((filter.clone(), receivers));
+    pub(in crate::receive) fn request(
+        &mut self,
+        filter: &TopicFilter,
+        receivers: Receivers,
+        if_unchanged: Option<RetainedReplay>,
+    ) {
+        self.requested
+            .push((filter.clone(), receivers, if_unchanged));
     }
 
     /// The requested replays begin. `had_messages` says whether this connection has had messages.
     pub(in crate::receive) fn begin(&mut self, had_messages: bool, now: Duration) {
-        for (filter, mut receivers) in std::mem::take(&mut self.requested) {
+        for (filter, mut receivers, if_unchanged) in std::mem::take(&mut self.requested) {
             let mut owns_flag = self.flag_is_proof && !self.has_stray_flags;
             // The rest of an earlier replay cannot be told from this one, so all bindings get both.
             match receivers.as_deref().filter(|_| self.ends_with_replay) {
@@ -102,6 +120,7 @@ impl ReplayTracker {
                 filter,
                 receivers,
                 owns_flag,
+                if_unchanged,
                 topics: HashSet::new(),
                 values: 0,
                 last_at: now,
@@ -118,7 +137,7 @@ impl ReplayTracker {
         self.requested.clear();
         self.has_stray_flags = false;
         for replay in &mut self.latest {
-            replay.owns_flag = false;
+            (replay.owns_flag, replay.if_unchanged) = (false, None);
         }
     }
 
@@ -153,6 +172,7 @@ impl ReplayTracker {
         {
             (replay.values, replay.last_at) = (replay.values + 1, now);
             self.arrived += 1;
+            self.if_unchanged.clone_from(&replay.if_unchanged);
             if replay.values == USUAL_QUEUE_LIMIT && is_needed(replay.receivers.as_deref()) {
                 self.at_limit = Some(replay.filter.clone());
             }
@@ -195,7 +215,7 @@ mod tests {
     const NOW: Duration = Duration::ZERO;
 
     fn subscribe(tracker: &mut ReplayTracker, receivers: Receivers) {
-        tracker.request(&"a/#".parse().unwrap(), receivers);
+        tracker.request(&"a/#".parse().unwrap(), receivers, None);
         tracker.begin(true, NOW);
     }
 

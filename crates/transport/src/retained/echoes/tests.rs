@@ -1,16 +1,19 @@
 use std::collections::VecDeque;
 
-use bridge_core::{ManualClock, Name, QoS, Subscription, Timestamp, Topic};
+use bridge_core::{ManualClock, Name, REPAIR_PROPERTY, Subscription, Timestamp};
 
 use super::*;
 
 const REGULAR: ArrivalPath = ArrivalPath::Regular {
     replay: None,
     is_repeated: false,
+    if_unchanged: None,
 };
 const SKIP_KNOWN: ReplayRule = ReplayRule {
     skips_forwarded: true,
     own_receivers: None,
+    is_resync: false,
+    cause: ReplayCause::Renewal,
 };
 
 fn value(payload: &'static str) -> Message {
@@ -24,10 +27,10 @@ fn binding(name: &str) -> Arc<[BindingKey]> {
     [BindingKey::new(name.clone(), name)].into()
 }
 
-fn two_way(filter: &str, partner: &str) -> DesiredSubscriptions {
+fn two_way(filter: &str) -> DesiredSubscriptions {
     let filter = TopicFilter::parse(filter).unwrap();
     DesiredSubscriptions {
-        partners: [(filter.clone(), partner.to_owned())].into(),
+        paired: [filter.clone()].into(),
         ..vec![Subscription {
             filter,
             qos: QoS::AtLeastOnce,
@@ -38,7 +41,7 @@ fn two_way(filter: &str, partner: &str) -> DesiredSubscriptions {
 }
 
 fn ordered() -> DesiredSubscriptions {
-    let mut wanted = two_way("a/#", "plant");
+    let mut wanted = two_way("a/#");
     wanted.subscriptions[0].no_local = false;
     (wanted.ordered, wanted.ordered_bindings) =
         (wanted.filters().into_iter().collect(), binding("back"));
@@ -57,13 +60,12 @@ fn start(
     };
     let mut topics = TwoWayTopics::new(records, client_id.to_owned(), false);
     topics.set_wanted(wanted);
-    topics.start();
     topics.connected();
     topics
 }
 
 fn session() -> TwoWayTopics {
-    start(Arc::default(), "own", &two_way("a/#", "plant"))
+    start(Arc::default(), "own", &two_way("a/#"))
 }
 
 impl TwoWayTopics {
@@ -87,8 +89,8 @@ impl TwoWayTopics {
     /// Whether a binding gets the message. It settles at once.
     fn takes(&mut self, mut message: Message, arrival: ArrivalPath) -> bool {
         match self.receive(&mut message, arrival) {
-            ForwardDecision::Echo => false,
-            ForwardDecision::Known(replay) => !replay.bindings.unwrap().is_empty(),
+            ForwardDecision::Echo | ForwardDecision::Compared => false,
+            ForwardDecision::Known(replay) => replay.bindings.is_none_or(|it| !it.is_empty()),
             ForwardDecision::Forward(_, forwarded) => {
                 if let Some(forwarded) = forwarded {
                     forwarded.follow(Receipt::NONE, false).settled();
@@ -110,8 +112,8 @@ impl TwoWayTopics {
 
 fn restore() -> ReplayRule {
     ReplayRule {
-        skips_forwarded: false,
         own_receivers: Some(binding("back")),
+        ..ReplayRule::default()
     }
 }
 
@@ -139,6 +141,20 @@ fn i07_an_equal_payload_alone_drops_no_published_message() {
 }
 
 #[test]
+fn i07_several_offers_explain_only_their_own_payloads() {
+    for (payload, is_new) in [("a", false), ("b", false), ("c", false), ("d", true)] {
+        let mut session = session();
+        session.takes_published(["a"]);
+        session.subscribe(SKIP_KNOWN);
+        session.publish("b", None);
+        session.publish("c", None);
+        let mut next = session.restarted(&two_way("a/#"));
+        next.subscribe(SKIP_KNOWN);
+        assert_eq!(next.takes_published([payload]), [is_new], "{payload}");
+    }
+}
+
+#[test]
 fn i07_neither_a_deletion_nor_another_topic_is_taken_for_a_replay() {
     let mut session = session();
     session.publish("", Some(true));
@@ -158,6 +174,7 @@ fn i08_a_replay_that_the_broker_repeats_is_left_out_again() {
     let repeated = ArrivalPath::Regular {
         replay: None,
         is_repeated: true,
+        if_unchanged: None,
     };
     assert!(!session.takes(value("on"), REGULAR) && !session.takes(value("on"), repeated));
     assert!(session.takes(value("on"), REGULAR));
@@ -204,7 +221,7 @@ fn i08_after_a_kill_at_any_moment_no_message_of_the_bridge_comes_back() {
             killed.publish(payload, *answer);
         }
         for payload in at_broker {
-            let mut session = killed.restarted(&two_way("#", "plant"));
+            let mut session = killed.restarted(&two_way("#"));
             assert!(
                 !session.takes_fetched(payload, ReplayRule::default()),
                 "{answers:?}"
@@ -216,33 +233,46 @@ fn i08_after_a_kill_at_any_moment_no_message_of_the_bridge_comes_back() {
 }
 
 #[test]
-fn i07_an_unanswered_value_of_an_earlier_process_explains_only_itself() {
-    let mut session = session();
-    session.publish("on", None);
-    assert!(
-        !session.takes_fetched("foreign", SKIP_KNOWN),
-        "it is about to be replaced"
-    );
-    let mut session = session.restarted(&two_way("a/#", "plant"));
-    assert!(session.takes_fetched("foreign", SKIP_KNOWN));
-    assert!(
-        session.takes_fetched("on", SKIP_KNOWN),
-        "a client has written the topic since"
-    );
+fn i44_a_first_message_that_may_be_a_replay_crosses_only_after_the_replays_of_a_new_subscription() {
+    let crosses = |session: &mut TwoWayTopics, payload| {
+        let decision = session.receive(&mut value(payload), REGULAR);
+        matches!(decision, ForwardDecision::Forward(None, _))
+    };
+    for (earlier, has_ended, expected) in [
+        ("b/#", false, false),
+        ("b/#", true, true),
+        ("a/+", false, true),
+    ] {
+        let mut session = session();
+        session.subscribe(ReplayRule {
+            cause: ReplayCause::NewSubscription([earlier.parse().unwrap()].into()),
+            ..SKIP_KNOWN
+        });
+        if has_ended {
+            session.end_causes();
+        }
+        assert_eq!(
+            crosses(&mut session, "on"),
+            expected,
+            "{earlier}, {has_ended}"
+        );
+        assert!(crosses(&mut session, "on"), "a SUBSCRIBE brings one replay");
+    }
 }
 
 #[test]
-fn i08_a_new_partner_gets_the_values_of_the_bridge_once() {
-    let mut session = session();
-    session.publish("on", Some(true));
-    let mut session = session.restarted(&two_way("a/#", "another plant"));
-    assert!(session.takes_fetched("on", SKIP_KNOWN));
-    assert!(!session.takes_fetched("on", SKIP_KNOWN));
+fn i44_a_repair_without_its_comparison_is_not_published() {
+    let mut repair = value("on");
+    repair.properties.user_properties.push(REPAIR_PROPERTY, "1");
+    let comparison = Repair::take_from(&mut repair).unwrap();
+    assert!(!session().permits(&comparison, &repair.topic));
+    assert_eq!(repair, value("on"));
+    assert!(session().permits(&comparison, &"one/way".parse().unwrap()));
 }
 
 #[test]
 fn a_forwarded_value_is_left_out_only_for_the_same_receivers() {
-    let (mut session, mut other) = (session(), two_way("a/#", "plant"));
+    let (mut session, mut other) = (session(), two_way("a/#"));
     session.takes_published(["on"]);
     assert!(!session.takes_fetched("on", SKIP_KNOWN));
     assert!(session.takes_fetched("on", ReplayRule::default()));
@@ -266,7 +296,6 @@ fn i08_a_restore_takes_a_value_of_the_bridge_unless_a_newer_one_was_offered() {
     for (newer, is_taken) in [(None, true), (Some(false), false), (Some(true), false)] {
         let mut session = session();
         session.publish("on", Some(true));
-        session.begin_fetch();
         session.subscribe(restore());
         newer.inspect(|it| session.publish("off", Some(*it)));
         assert_eq!(session.takes_fetched("on", restore()), is_taken);
@@ -276,7 +305,7 @@ fn i08_a_restore_takes_a_value_of_the_bridge_unless_a_newer_one_was_offered() {
 
 #[test]
 fn i08_the_backlog_of_a_retired_route_is_recorded_in_both_directions() {
-    let active = two_way("a/#", "plant");
+    let active = two_way("a/#");
     let retired = DesiredSubscriptions {
         subscriptions: Vec::new(),
         ..active.clone()
@@ -378,24 +407,20 @@ fn the_next_process_knows_the_replay_of_a_message_that_was_replaced_while_replay
     topics.publish("on", Some(true));
     topics.subscribe(SKIP_KNOWN);
     topics.publish("off", Some(true));
-    let mut next = topics.restarted(&two_way("a/#", "plant"));
+    let mut next = topics.restarted(&two_way("a/#"));
     next.subscribe(SKIP_KNOWN);
     assert_eq!(next.takes_published(["on"]), [false]);
 
     // When the replays are over, the old payload can only come from a client.
     topics.end_replays();
     assert!(!topics.takes_fetched("off", SKIP_KNOWN));
-    topics.begin_fetch();
     assert!(topics.takes_fetched("on", SKIP_KNOWN));
 }
 
 #[test]
 fn a_restore_does_not_get_the_replay_of_a_message_that_was_published_after_its_request() {
     let mut topics = session();
-    topics.subscribe(ReplayRule {
-        skips_forwarded: false,
-        own_receivers: Some(binding("back")),
-    });
+    topics.subscribe(restore());
     topics.publish("on", Some(true));
     topics.subscribe(SKIP_KNOWN);
     assert_eq!(topics.takes_published(["on"]), [false]);

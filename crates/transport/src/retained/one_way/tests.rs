@@ -1,10 +1,10 @@
 use std::sync::Arc;
 
 use bridge_core::{QoS, RetainedReplay, Topic, TopicFilter};
+use bridge_retained::ReplayRule;
 use bridge_testkit::TokioClock;
 
 use super::*;
-use crate::retained::ReplayRule;
 
 fn wanted(audience: &str) -> DesiredSubscriptions {
     let filter = TopicFilter::parse("v/#").unwrap();
@@ -18,7 +18,7 @@ fn wanted(audience: &str) -> DesiredSubscriptions {
 fn fetched(skips_forwarded: bool) -> ArrivalPath {
     let rule = ReplayRule {
         skips_forwarded,
-        own_receivers: None,
+        ..ReplayRule::default()
     };
     let replay = RetainedReplay::new(Some(Arc::default()), QoS::AtLeastOnce);
     ArrivalPath::Fetched(replay, rule)
@@ -45,6 +45,7 @@ fn forwards_a(events: &str, is_exclusive: bool) -> bool {
     let live = ArrivalPath::Regular {
         replay: None,
         is_repeated: false,
+        if_unchanged: None,
     };
     let mut open = Vec::new();
     for event in events.split_whitespace() {
@@ -66,7 +67,7 @@ fn forwards_a(events: &str, is_exclusive: bool) -> bool {
             payload => match topics.receive(&message(payload), &live) {
                 OneWayDecision::Forward(Some(record)) => open.push(record.follow(Receipt::NONE)),
                 OneWayDecision::Forward(None) => open.push(Receipt::NONE),
-                OneWayDecision::Unchanged => panic!("a new message is dropped in {events}"),
+                other => panic!("a new message is {other:?} in {events}"),
             },
         }
     }

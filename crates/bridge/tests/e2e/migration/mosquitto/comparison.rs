@@ -35,8 +35,6 @@ pub(super) struct BridgeCase {
     pub(super) two_way: bool,
     /// Whether the brokers keep their data over a restart.
     pub(super) persistence: bool,
-    /// Whether the imported sessions get `restore_retained: false`.
-    pub(super) without_restores: bool,
     /// The topics at the local broker, and then those at each remote broker.
     pub(super) topics: &'static [&'static [&'static str]],
 }
@@ -146,16 +144,8 @@ impl BridgedBrokers {
             );
             let conf = format!("{head}\n{}\n{conf}", case.broker);
             fs::write(folder.path().join("mosquitto.conf"), conf).unwrap();
-            let edit = |config: String| {
-                let without = "\n    restore_retained: false\n    client_id:";
-                if case.without_restores {
-                    config.replace("\n    client_id:", without)
-                } else {
-                    config
-                }
-            };
             let command = ["import", "mosquitto.conf"];
-            bridge = Some(run_edited_result_of(&command, folder.path(), edit).await);
+            bridge = Some(run_edited_result_of(&command, folder.path(), |it| it).await);
         }
         brokers.insert(0, WatchedBroker::new("local".to_owned(), local).await);
         Self {
@@ -189,6 +179,11 @@ impl BridgedBrokers {
         }
         if let Some((bridge, _)) = &mut self.bridge {
             bridge.ready().await;
+            wait_for("the brokers are compared", TIMEOUT, async || {
+                let metrics = bridge.metrics().await;
+                (metrics.whole("bridge_source_comparing", &[]) == Some(0)).then_some(())
+            })
+            .await;
         }
         self.settle().await;
     }
@@ -236,11 +231,12 @@ impl BridgedBrokers {
         };
         let local = &mut self.brokers[0];
         local.client.ping().await.unwrap();
-        let sent = local
-            .broker
-            .log_without_counter()
-            .matches("Sending PUBLISH to local.")
-            .count();
+        let log = local.broker.log_without_counter();
+        let sent = log
+            .lines()
+            .filter(|it| it.contains("Sending PUBLISH to local."));
+        // The replays of a comparison do not count as received.
+        let sent = sent.filter(|it| !it.contains(", r1,")).count();
         wait_for("the bridge has received everything", TIMEOUT, async || {
             let metrics = bridge.metrics().await;
             let received = (1..=self.lines.len()).map(|n| {

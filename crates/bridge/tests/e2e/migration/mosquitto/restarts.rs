@@ -55,12 +55,8 @@ async fn observe(case: &BridgeCase, is_imported: bool) -> (Observations, String)
 fn warning_of(missing: &str) -> Option<&'static str> {
     let has = |text| missing.contains(text);
     let was_away = has(" kill ") || has(": local local-restart ");
-    let is_own_value = has("local retains") == has(": local ");
-    if has(" kill ") && has(" retains ") && is_own_value && (has("zero/") || has("both/")) {
-        Some("the older retained message can come back")
-    } else if has("retained q0") {
-        let is_two_way = has("both/") && (was_away || has(": remote1 "));
-        (is_two_way && !has(" live ") && !has(" end ")).then_some("may not cross")
+    if has("retained q0") {
+        None
     } else if was_away && (has("plain q0") || has("zero/")) {
         Some("messages of QoS 0 are lost")
     } else if has(": local local-restart ") {
@@ -74,8 +70,6 @@ async fn assert_never_silently_worse(connections: &'static [&'static str], persi
     let case = BridgeCase {
         connections,
         persistence,
-        // The report advises this. A restore would race with the values of the next phase.
-        without_restores: true,
         topics: &[
             &["l/up/1", "l/both/1", "zero/1"],
             &["r/down/2", "r/both/2", "zero/2"],
@@ -84,7 +78,6 @@ async fn assert_never_silently_worse(connections: &'static [&'static str], persi
     };
     let ((theirs, _), (ours, report)) = tokio::join!(observe(&case, false), observe(&case, true));
     assert!(theirs.len() > 100, "{theirs:#?}");
-    assert!(report.contains("set `restore_retained: false`"), "{report}");
     let missing = theirs.keys().filter(|seen| !ours.contains_key(*seen));
     let missing = missing.map(|seen| (seen, warning_of(seen)));
     let doubled = ours

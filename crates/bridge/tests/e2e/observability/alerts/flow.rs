@@ -31,6 +31,7 @@ pub(super) async fn all(views: &Views) {
         unrouted(views),
         unrecognised_replays(views),
         slow_catch_up(views),
+        different_brokers(views),
         lowered_qos(views),
         too_many_retained_topics(views),
         steps(views),
@@ -161,6 +162,25 @@ async fn slow_catch_up(views: &Views) {
         .await;
     assert!(command(&bridge, &["resync", "all"]).await.is_some());
     views.end(&bridge, Type::RetainedIncomplete).await;
+}
+
+async fn different_brokers(views: &Views) {
+    let (plant, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+    for (broker, payload) in [(&plant, "on"), (&cloud, "off")] {
+        publish(broker.port(), [RawPublish::new("t/a", payload).retained()]).await;
+    }
+    let config = with_admin(TestConfig::between(plant.url(), cloud.url()));
+    let bridge = Bridge::start(&config.route("direction: both")).await;
+    views
+        .show(&bridge, Type::RetainedDiffers, "different retained")
+        .await;
+    let (prometheus, port) = (&views.prometheus, bridge.monitor_port());
+    prometheus.watch(port);
+    prometheus
+        .until("BridgeRetainedDiffers", Some(port), true)
+        .await;
+    assert!(command(&bridge, &["resync", "all"]).await.is_some());
+    views.end(&bridge, Type::RetainedDiffers).await;
 }
 
 async fn lowered_qos(views: &Views) {

@@ -1,3 +1,5 @@
+use std::time::Duration;
+
 use super::*;
 
 const KEY: RetainedKey = RetainedKey {
@@ -46,11 +48,11 @@ impl Machine {
             .observe(|| (Timestamp::from_millis(self.now), uptime), || 0);
     }
 
-    fn receive(&mut self, queue: u64) -> RetainedOffer {
+    fn receive(&mut self, queue: u64) -> QueueOffer {
         let received = Timestamp::from_millis(self.now);
         let id = self.history.stamp(MessageId::new(received, [0; 10]));
         self.wait(10_000);
-        RetainedOffer {
+        QueueOffer {
             queue,
             id,
             received,
@@ -65,7 +67,7 @@ impl Machine {
         }
     }
 
-    fn deliver(&self, offer: RetainedOffer) {
+    fn deliver(&self, offer: QueueOffer) {
         RetainedOffers::default().note(KEY, offer, self.order());
         self.records.note(KEY, offer.received, self.order().now);
     }
@@ -84,7 +86,7 @@ const STEPS: [[i64; 3]; 9] = [
     [48 * HOUR, 0, -48 * HOUR],
 ];
 
-fn two_messages([before, between, after]: [i64; 3]) -> (Machine, [RetainedOffer; 2]) {
+fn two_messages([before, between, after]: [i64; 3]) -> (Machine, [QueueOffer; 2]) {
     let mut machine = Machine::new();
     machine.set_clock(before);
     let older = machine.receive(1);

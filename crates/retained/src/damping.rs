@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+/// Many brokers queue this many messages for a client by default, and drop further ones.
+pub const USUAL_QUEUE_LIMIT: u64 = 1_000;
+
 /// This many fetches in a row begin at once. The pause before each further one is twice as long.
 const UNDAMPED_FETCHES: u32 = 3;
 /// The longest pause. After twice this time without a fetch, the count begins again.
@@ -9,23 +12,28 @@ const MAX_PAUSE: Duration = Duration::from_secs(600);
 
 /// The recent fetches for one purpose. Times are monotonic.
 #[derive(Debug, Default)]
-pub(crate) struct FetchDamping {
+pub struct FetchDamping {
     in_a_row: u32,
     latest: Duration,
 }
 
 impl FetchDamping {
     /// How long the next fetch has to wait.
-    pub(crate) fn delay(&self, now: Duration) -> Duration {
+    pub fn delay(&self, now: Duration) -> Duration {
+        self.delay_within(MAX_PAUSE, now)
+    }
+
+    /// The same, if no pause may be longer than `longest`.
+    pub(crate) fn delay_within(&self, longest: Duration, now: Duration) -> Duration {
         let Some(doublings) = self.in_a_row.checked_sub(UNDAMPED_FETCHES) else {
             return Duration::ZERO;
         };
         let pause = Duration::from_secs(1 << doublings.min(10)).min(MAX_PAUSE);
-        (self.latest + pause).saturating_sub(now)
+        (self.latest + pause.min(longest)).saturating_sub(now)
     }
 
     /// A fetch has ended.
-    pub(crate) fn fetched(&mut self, now: Duration) {
+    pub fn fetched(&mut self, now: Duration) {
         if now > self.latest + MAX_PAUSE * 2 {
             self.in_a_row = 0;
         }

@@ -22,7 +22,7 @@ const EXPIRY_MARGIN: Duration = Duration::from_secs(10);
 
 /// The retained messages that one session has sent. Times are monotonic.
 #[derive(Debug, Default)]
-pub(crate) struct RecentWrites {
+pub struct RecentWrites {
     /// By the digest of the topic.
     topics: HashMap<u64, WrittenTopic>,
     /// The accepted changes of different topics, the newest last.
@@ -35,19 +35,21 @@ pub(crate) struct RecentWrites {
 
 /// The messages to read back.
 #[derive(Debug, Default)]
-pub(crate) struct ReadPlan {
+pub struct ReadPlan {
     /// The newest first.
-    pub(crate) writes: Vec<RetainedWrite>,
+    pub writes: Vec<RetainedWrite>,
     /// The number of the latest write that is not read.
     unread: Option<u64>,
 }
 
 /// What the retained messages at a broker have shown, at the beginning of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ReadBackResult {
+pub enum ReadBackResult {
+    /// The broker has kept its messages.
     Kept,
     /// The broker has them, but an earlier save may have had them too.
     Unproven,
+    /// It lacks some, and nothing shows how far the loss reaches back.
     Lost,
     /// The broker has some of them. The oldest other one was sent at this time.
     LostSince(Duration),
@@ -57,11 +59,13 @@ pub(crate) enum ReadBackResult {
 
 /// A retained message that changes its topic.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct RetainedWrite {
-    pub(crate) topic: Topic,
+pub struct RetainedWrite {
+    /// Its topic.
+    pub topic: Topic,
     /// The digest of the payload.
-    pub(crate) payload: u64,
-    pub(crate) sent_at: Duration,
+    pub payload: u64,
+    /// The time of the monotonic clock.
+    pub sent_at: Duration,
     /// As far as the session remembers, the topic has never had this payload.
     is_proof: bool,
     bytes: usize,
@@ -89,7 +93,7 @@ enum LatestWrite {
 
 impl RecentWrites {
     /// With `has_earlier`, the writes of an earlier process count as unread.
-    pub(crate) fn new(has_earlier: bool) -> Self {
+    pub fn new(has_earlier: bool) -> Self {
         Self {
             unread: has_earlier.then_some(0),
             ..Self::default()
@@ -98,7 +102,7 @@ impl RecentWrites {
 
     /// A retained message is being sent. If it is returned, give it to [`Self::accepted`] after its answer.
     /// `is_recorded` says whether the store knows of an earlier message of the topic.
-    pub(crate) fn sending(
+    pub fn sending(
         &mut self,
         message: &Message,
         now: Duration,
@@ -147,7 +151,7 @@ impl RecentWrites {
     }
 
     /// The broker has accepted a message.
-    pub(crate) fn accepted(&mut self, write: RetainedWrite) {
+    pub fn accepted(&mut self, write: RetainedWrite) {
         let Some(WrittenTopic { latest, .. }) = self.topics.get_mut(&topic_digest(&write.topic))
         else {
             return;
@@ -163,7 +167,8 @@ impl RecentWrites {
         self.accepted.push_back(write);
     }
 
-    pub(crate) fn to_read(&self, now: Duration) -> ReadPlan {
+    /// The messages to read back now.
+    pub fn to_read(&self, now: Duration) -> ReadPlan {
         let (mut writes, mut unread, mut further_bytes) = (Vec::new(), self.unread, 0);
         for write in self.accepted.iter().rev() {
             if write.expires_at < now + EXPIRY_MARGIN {
@@ -181,17 +186,17 @@ impl RecentWrites {
     }
 
     /// Removes the accepted changes, and returns them for [`Self::put_back`].
-    pub(crate) fn take(&mut self) -> VecDeque<RetainedWrite> {
+    pub fn take(&mut self) -> VecDeque<RetainedWrite> {
         std::mem::take(&mut self.accepted)
     }
 
     /// The broker still has these changes, and nothing was sent since they were taken.
-    pub(crate) fn put_back(&mut self, writes: VecDeque<RetainedWrite>) {
+    pub fn put_back(&mut self, writes: VecDeque<RetainedWrite>) {
         self.accepted = writes;
     }
 
     /// The broker may have lost any message, so sending it again is a change.
-    pub(crate) fn forget_topics(&mut self) {
+    pub fn forget_topics(&mut self) {
         self.topics = HashMap::new();
         if self.number > 0 {
             self.unread = Some(self.number);
@@ -203,7 +208,7 @@ impl RecentWrites {
 
 impl ReadPlan {
     /// What follows if the broker has just those writes for which `is_kept` holds.
-    pub(crate) fn result(&self, is_kept: impl Fn(&RetainedWrite) -> bool) -> ReadBackResult {
+    pub fn result(&self, is_kept: impl Fn(&RetainedWrite) -> bool) -> ReadBackResult {
         let Some(oldest_lost) = self.writes.iter().rfind(|it| !is_kept(it)) else {
             let mut proofs = self.writes.iter().filter(|it| it.is_proof);
             if self.unread.is_none() || proofs.any(|it| Some(it.number) > self.unread) {

@@ -6,11 +6,11 @@
 
 use std::time::Duration;
 
-use crate::retained::recent_writes::ReadBackResult;
+use crate::ReadBackResult;
 
 /// What is known about the brokers of a session. All instants are times of the same monotonic clock.
 #[derive(Debug)]
-pub(super) struct StateLossDetector {
+pub struct StateLossDetector {
     /// The session asks its brokers to keep it.
     is_persistent: bool,
     has_several_brokers: bool,
@@ -34,7 +34,8 @@ pub(super) struct StateLossDetector {
 }
 
 impl StateLossDetector {
-    pub(super) const fn new(is_persistent: bool, brokers: usize, now: Duration) -> Self {
+    /// A session with so many broker addresses begins.
+    pub const fn new(is_persistent: bool, brokers: usize, now: Duration) -> Self {
         Self {
             is_persistent,
             has_several_brokers: brokers > 1,
@@ -52,33 +53,29 @@ impl StateLossDetector {
     }
 
     /// See [`Sink::state_lost`](bridge_core::Sink::state_lost).
-    pub(super) const fn lost(&self) -> Option<Duration> {
+    pub const fn lost(&self) -> Option<Duration> {
         self.lost
     }
 
     /// See [`Sink::cut_off_at`](bridge_core::Sink::cut_off_at).
-    pub(super) const fn cut_off_at(&self) -> Option<Duration> {
+    pub const fn cut_off_at(&self) -> Option<Duration> {
         self.cut_off_at
     }
 
     /// The bridge closes the connection on purpose.
-    pub(super) const fn closing(&mut self) {
+    pub const fn closing(&mut self) {
         self.is_closing = true;
     }
 
-    pub(super) const fn connected(&mut self, session_present: bool) {
+    /// A broker has accepted a connection.
+    pub const fn connected(&mut self, session_present: bool) {
         self.had_no_session |= !session_present;
     }
 
     /// The connection to `broker` begins to publish. `after_refusal` says that the broker has closed
     /// the last one with a message open. That explains a missing session only at a broker that keeps
     /// no sessions: a broker that dies looks the same.
-    pub(super) fn publishing(
-        &mut self,
-        broker: &str,
-        after_refusal: bool,
-        read_back: ReadBackResult,
-    ) {
+    pub fn publishing(&mut self, broker: &str, after_refusal: bool, read_back: ReadBackResult) {
         let had_no_session = std::mem::take(&mut self.had_no_session);
         let was_away = std::mem::take(&mut self.was_away);
         let is_same = self.broker.as_deref() == Some(broker);
@@ -111,7 +108,7 @@ impl StateLossDetector {
     }
 
     /// A connection has ended, or an attempt to connect. The broker was last heard at `last_received`.
-    pub(super) const fn ended(&mut self, last_received: Duration, now: Duration) {
+    pub const fn ended(&mut self, last_received: Duration, now: Duration) {
         let is_planned = std::mem::replace(&mut self.is_closing, false);
         if std::mem::replace(&mut self.is_publishing, false) {
             if !is_planned {

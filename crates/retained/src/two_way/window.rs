@@ -9,23 +9,27 @@ use std::sync::Arc;
 
 use bridge_core::{BindingKey, FilterTrie, Topic, TopicFilter, TwoWayState};
 
-use super::rules::{Provenance, TwoWayValue};
+use super::record::{Provenance, ReplayCause, TwoWayValue};
 
 /// For how many topics the earlier record is kept. For further ones, the present record counts.
 const MAX_EARLIER: usize = 50_000;
 
 /// Which of the known retained messages the bindings get from a SUBSCRIBE.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) struct ReplayRule {
+pub struct ReplayRule {
     /// Whether the messages are left out that the bindings have got before.
-    pub(crate) skips_forwarded: bool,
+    pub skips_forwarded: bool,
     /// The bindings that get the bridge's own messages, in a restore or a resync.
-    pub(crate) own_receivers: Option<Arc<[BindingKey]>>,
+    pub own_receivers: Option<Arc<[BindingKey]>>,
+    /// Whether an operator has asked for them, so that they cross a two-way route.
+    pub is_resync: bool,
+    /// Why the SUBSCRIBE is sent.
+    pub cause: ReplayCause,
 }
 
 /// The replays that may still come.
 #[derive(Debug, Default)]
-pub(super) struct ReplayWindow {
+pub struct ReplayWindow {
     /// One rule for each requested filter, the oldest first.
     requests: Vec<ReplayRule>,
     /// The indexes of the requests.
@@ -38,11 +42,12 @@ pub(super) struct ReplayWindow {
 
 /// The replay that a message may be.
 #[derive(Debug, Clone)]
-pub(super) struct ExpectedReplay {
+pub struct ExpectedReplay {
     request: usize,
-    pub(super) rule: ReplayRule,
+    /// What the bindings get.
+    pub rule: ReplayRule,
     /// The record at the time of the request, if the bridge has changed it since.
-    pub(super) earlier: Option<TwoWayState>,
+    pub earlier: Option<TwoWayState>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -54,18 +59,25 @@ struct ArrivedReplay {
 
 impl ReplayWindow {
     /// A SUBSCRIBE for `filter` is being sent.
-    pub(super) fn expect(&mut self, filter: &TopicFilter, rule: ReplayRule) {
+    pub fn expect(&mut self, filter: &TopicFilter, rule: ReplayRule) {
         self.filters.insert(filter, self.requests.len());
         self.requests.push(rule);
     }
 
+    /// The replays so far have most likely arrived. So an unexplained message is a new one from now on.
+    pub fn end_causes(&mut self) {
+        for rule in &mut self.requests {
+            rule.cause = ReplayCause::Renewal;
+        }
+    }
+
     /// Whether a replay may come, or may come again after a crash.
-    pub(super) fn is_open(&self) -> bool {
+    pub fn is_open(&self) -> bool {
         !self.requests.is_empty()
     }
 
     /// The bridge is about to change the record of `topic`, because it publishes.
-    pub(super) fn keep_earlier(&mut self, topic: u64, state: TwoWayState) {
+    pub fn keep_earlier(&mut self, topic: u64, state: TwoWayState) {
         if self.is_open() && self.earlier.len() < MAX_EARLIER {
             let key = (topic, self.requests.len());
             self.earlier.entry(key).or_insert(state);
@@ -75,7 +87,7 @@ impl ReplayWindow {
     /// The replay that `value` may be, if one has not come yet. That is the oldest one whose record explains
     /// `value`, because a SUBSCRIBE may bring none. A repeated message may be the last replay again, or a
     /// further one that an earlier process has asked for.
-    pub(super) fn next(
+    pub fn next(
         &self,
         topic: &Topic,
         value: TwoWayValue,
@@ -103,7 +115,15 @@ impl ReplayWindow {
         open.retain(|later| *later >= request);
         // This may be the only replay for all of these requests, so each of them gets what it asks for.
         let rules = open.iter().filter_map(|it| self.requests.get(*it));
+        let cause = match &self.requests.get(request)?.cause {
+            ReplayCause::NewSubscription(old) if old.iter().any(|it| it.matches(topic)) => {
+                ReplayCause::Renewal
+            }
+            cause => cause.clone(),
+        };
         let rule = ReplayRule {
+            cause,
+            is_resync: rules.clone().any(|it| it.is_resync),
             skips_forwarded: rules.clone().all(|it| it.skips_forwarded),
             own_receivers: rules.rev().find_map(|it| it.own_receivers.clone()),
         };
@@ -115,14 +135,14 @@ impl ReplayWindow {
     }
 
     /// `value` has come in the place of this replay.
-    pub(super) fn arrived(&mut self, replay: &ExpectedReplay, value: TwoWayValue) {
+    pub fn arrived(&mut self, replay: &ExpectedReplay, value: TwoWayValue) {
         let request = u32::try_from(replay.request).unwrap_or(u32::MAX);
         let payload = short_payload(value);
         (self.arrived).insert(value.key.topic, ArrivedReplay { request, payload });
     }
 
     /// A client has written `topic`. So its earlier records explain no later message.
-    pub(super) fn forget_earlier(&mut self, topic: u64) {
+    pub fn forget_earlier(&mut self, topic: u64) {
         while let Some((&key, _)) = self.earlier.range((topic, 0)..=(topic, usize::MAX)).next() {
             self.earlier.remove(&key);
         }

@@ -10,11 +10,11 @@ use bridge_core::{Timestamp, Topic};
 
 /// How far a time is moved at most, if a topic has more than one retained message in each
 /// millisecond.
-const MAX_SHIFT: Duration = Duration::from_secs(1);
+pub const MAX_SHIFT: Duration = Duration::from_secs(1);
 
 /// The latest times that were given out.
 #[derive(Debug, Default)]
-pub(super) struct RetainedOrder {
+pub struct RetainedOrder {
     /// Only topics whose time is not before `now`.
     latest: HashMap<Topic, Timestamp>,
     now: Timestamp,
@@ -22,7 +22,7 @@ pub(super) struct RetainedOrder {
 
 impl RetainedOrder {
     /// The time of arrival for a retained message: `received`, or a little later.
-    pub(super) fn stamp(&mut self, topic: &Topic, received: Timestamp) -> Timestamp {
+    pub fn stamp(&mut self, topic: &Topic, received: Timestamp) -> Timestamp {
         let limit = received.after(MAX_SHIFT);
         if std::mem::replace(&mut self.now, received) != received {
             self.latest.retain(|_, at| (received..=limit).contains(at));
