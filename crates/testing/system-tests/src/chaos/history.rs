@@ -64,6 +64,8 @@ pub(crate) struct SourceTransfer {
     pub(crate) sent: Vec<Duration>,
     /// When the first acknowledgement of the bridge has passed the line.
     pub(crate) acknowledged: Option<Duration>,
+    /// The same without the [second session](super::profile::SECOND_SOURCE), which feeds only the route that moves.
+    pub(crate) acknowledged_by_first_session: Option<Duration>,
 }
 
 /// A message that a receiver got.

@@ -14,6 +14,8 @@ const CONNECTIONS: u64 = 4;
 /// The route and the binding that an operator pauses and edits. An edit adds `-N` to the name of the
 /// binding; the history has the name without it.
 pub(crate) const OPERATED_BINDING: (&str, &str) = ("up", "cloud");
+/// The name and the client id of the session to which the route of that binding moves.
+pub(crate) const SECOND_SOURCE: &str = "plant-again";
 
 /// A configuration of the bridge. Every setting that a profile does not need has its default.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

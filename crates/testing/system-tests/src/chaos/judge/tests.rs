@@ -84,6 +84,7 @@ fn transfer(sent: &[usize], acknowledged: usize) -> SourceTransfer {
     SourceTransfer {
         sent: sent.iter().copied().map(second).collect(),
         acknowledged: Some(second(acknowledged)),
+        acknowledged_by_first_session: Some(second(acknowledged)),
     }
 }
 
@@ -211,6 +212,36 @@ fn nothing_excuses_the_loss_of_a_message_that_the_bridge_has_acknowledged() {
         transfers.insert(30, transfer(&[30], 30));
     });
     assert_eq!(found, [Anomaly::Lost]);
+}
+
+#[test]
+fn the_second_session_of_a_move_acknowledges_only_for_the_route_that_moves() {
+    let unexcused = |acknowledged_by_first_session| {
+        let judgement = judged("profile fan-out", |history| {
+            let sent = history.server(Node::Plant).published.clone();
+            for (number, sent) in sent.into_iter().enumerate() {
+                for prefix in ["copy", "events"] {
+                    if (number, prefix) != (30, "events") {
+                        history.server(Node::Mirror).receipts.push(ObservedMessage {
+                            at: Some(sent.at),
+                            topic: format!("{prefix}/a"),
+                            payload: sent.payload.clone(),
+                        });
+                    }
+                }
+            }
+            let plant = history.server(Node::Plant);
+            plant.reference.as_mut().unwrap().remove(&30);
+            let transfer = SourceTransfer {
+                acknowledged_by_first_session,
+                ..transfer(&[30], 30)
+            };
+            plant.transfers.insert(30, transfer);
+        });
+        judgement.failures.contains_key(&Anomaly::Lost)
+    };
+    assert!(!unexcused(None));
+    assert!(unexcused(Some(second(30))));
 }
 
 #[test]

@@ -16,7 +16,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 
 use crate::chaos::history::{ObservedMessage, PublishRecord, RunHistory, number_in, payload};
 use crate::chaos::plan::ChaosPlan;
-use crate::chaos::profile::{Node, name};
+use crate::chaos::profile::{Node, SECOND_SOURCE, name};
 
 /// Retain Handling 2 in the options of a subscription (MQTT 5 §3.8.3.1).
 const NO_RETAINED_VALUES: u8 = 0x20;
@@ -183,15 +183,18 @@ pub(super) async fn receiver(
 /// Records which messages of the publisher at `node` pass the line to the bridge, and which of
 /// them the bridge acknowledges.
 pub(super) fn transfer_recorder(node: Node, history: HistoryWriter) -> impl Fn(ForwardedPacket) {
-    let (prefix, in_flight) = (
-        format!("data/{}/", name(&node)),
-        Mutex::new(BTreeMap::new()),
-    );
+    let prefix = format!("data/{}/", name(&node));
+    let in_flight = Mutex::new(BTreeMap::new());
+    let second_connections = Mutex::new(BTreeSet::new());
     move |forwarded| {
         let (now, mut history) = (history.now(), history.lock());
         let transfers = &mut history.server(node).transfers;
         let mut in_flight = in_flight.lock().unwrap();
+        let mut second_connections = second_connections.lock().unwrap();
         match (forwarded.is_from_client, forwarded.packet) {
+            (true, RawPacket::Connect(it)) if it.client_id.starts_with(SECOND_SOURCE) => {
+                second_connections.insert(forwarded.connection);
+            }
             (false, RawPacket::Publish(it)) if it.qos > 0 && it.topic.starts_with(&prefix) => {
                 let number = number_in(it.text()).expect("a numbered message");
                 in_flight.insert((forwarded.connection, it.id), number);
@@ -203,6 +206,9 @@ pub(super) fn transfer_recorder(node: Node, history: HistoryWriter) -> impl Fn(F
                 if let Some(number) = in_flight.remove(&(forwarded.connection, ack.id)) {
                     let transfer = transfers.entry(number).or_default();
                     transfer.acknowledged.get_or_insert(now);
+                    if !second_connections.contains(&forwarded.connection) {
+                        transfer.acknowledged_by_first_session.get_or_insert(now);
+                    }
                 }
             }
             _ => {}

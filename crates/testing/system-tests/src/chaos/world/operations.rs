@@ -12,11 +12,11 @@ use super::POLL;
 use super::clients::HistoryWriter;
 use super::operator::{OperatorApi, text};
 use crate::chaos::plan::{FaultKind, TimedFault};
-use crate::chaos::profile::OPERATED_BINDING;
+use crate::chaos::profile::{OPERATED_BINDING, SECOND_SOURCE};
 
 const ROUTE: &str = OPERATED_BINDING.0;
 /// The route moves back and forth between these sessions.
-const SOURCES: [&str; 2] = ["plant", "plant-again"];
+const SOURCES: [&str; 2] = ["plant", SECOND_SOURCE];
 
 /// The configuration file of one bridge.
 #[derive(Debug, Clone)]

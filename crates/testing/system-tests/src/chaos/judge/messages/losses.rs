@@ -13,7 +13,7 @@ use crate::chaos::anomaly::Anomaly;
 use crate::chaos::history::PublishRecord;
 use crate::chaos::judge::Judgement;
 use crate::chaos::plan::{FaultKind, TimedFault};
-use crate::chaos::profile::Node;
+use crate::chaos::profile::{Node, OPERATED_BINDING};
 
 /// How long a message may need from its publisher to the bridge on a healthy line.
 const TRANSIT: Duration = Duration::from_millis(500);
@@ -49,8 +49,7 @@ impl FlowJudge<'_> {
         for (number, sent) in due.filter(|(number, _)| !self.first.contains_key(number)) {
             // The bridge also acknowledges a replay that it skips, of a message that the source has dropped.
             let may_be_skipped = self.flow.skips_replays && sent.retain && is_missed(number);
-            let acknowledged = self.transfer(number).and_then(|it| it.acknowledged);
-            if let Some(at) = acknowledged.filter(|_| !may_be_skipped) {
+            if !may_be_skipped && let Some(at) = self.acknowledged_for_flow(number) {
                 let message = self.describe(number);
                 let example = format_args!("{message}, acknowledged by the bridge at {at:.1?}");
                 judgement.record(Anomaly::Lost, None, example);
@@ -78,6 +77,16 @@ impl FlowJudge<'_> {
             format!("{route}/{binding}: `{fault}` explains {count} losses that the plain subscriber did not have")
         });
         judgement.explanations.extend(explanations);
+    }
+
+    /// When a session that feeds this flow has acknowledged a message.
+    fn acknowledged_for_flow(&self, number: usize) -> Option<Duration> {
+        let transfer = self.transfer(number)?;
+        if self.flow.binding.0 == OPERATED_BINDING.0 {
+            transfer.acknowledged
+        } else {
+            transfer.acknowledged_by_first_session
+        }
     }
 
     /// How the source can lose messages in this run, if it can.
