@@ -839,8 +839,9 @@ impl<C> Client<C> {
     /// in the order of arrival. All messages before the range are acknowledged, or belong to an
     /// earlier connection.
     pub fn unacknowledged(&self) -> std::ops::Range<u64> {
-        let pending = self.inbound.pending_acks();
-        pending.start.saturating_sub(self.releasing.len() as u64)..pending.end
+        // The numbers begin above the count of packet ids, because the exchanges of an earlier process take places too.
+        let (first, pending) = (u64::from(u16::MAX), self.inbound.pending_acks());
+        (first + pending.start).saturating_sub(self.releasing.len() as u64)..first + pending.end
     }
 
     // === the connection ===

@@ -1,4 +1,3 @@
-# I38: Silence of t/odd1 at two: the changes are [Some("raised"), Some("cleared"), Some("raised")]
 bindings:
 - {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":50,"max_in_flight":50,"name":"one","on_expired":"drop","on_full":"backpressure","own_session":false,"qos":null,"route":"route"}
 - {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":10000,"max_in_flight":5,"name":"two","on_expired":"dead_letter","on_full":"backpressure","own_session":false,"qos":null,"route":"route"}
