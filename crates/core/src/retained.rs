@@ -73,7 +73,7 @@ pub enum FetchPurpose {
 }
 
 impl FetchPurpose {
-    /// Whether each lost connection can cause such a fetch, so that it has to be harmless.
+    /// Whether each lost connection can cause such a fetch for a one-way route, so that it has to be harmless.
     pub const fn is_routine(self) -> bool {
         matches!(self, Self::CatchUp | Self::Precaution)
     }

@@ -9,7 +9,7 @@
 //! | Which broker of a two-way route is right? | [`Comparison`] |
 //! | Is this message a replay, and whose? | [`ReplayWindow`], [`TwoWayValue`] |
 //! | When may the next fetch begin? | [`FetchDamping`], [`RepairSchedule`], [`ComparisonSchedule`] |
-//! | Which of two messages is newer? | [`RetainedOrder`] |
+//! | Which of two messages is newer? | [`RetainedOrder`], [`RetainedOffers`] |
 //!
 //! ```
 //! use std::time::Duration;
@@ -24,6 +24,7 @@
 
 mod arrival_order;
 mod damping;
+mod queue_order;
 mod recent_writes;
 mod repair_schedule;
 mod state_loss;
@@ -31,12 +32,15 @@ mod two_way;
 
 pub use arrival_order::{MAX_SHIFT, RetainedOrder};
 pub use damping::{FetchDamping, USUAL_QUEUE_LIMIT};
+pub use queue_order::{ArrivalOrder, QueueOffer, RetainedOffers};
 pub use recent_writes::{ReadBackResult, ReadPlan, RecentWrites, RetainedWrite};
 pub use repair_schedule::RepairSchedule;
 pub use state_loss::StateLossDetector;
 pub use two_way::comparison::{Comparison, ComparisonResult, RepairChoice};
 pub use two_way::missing_session::MissingSessions;
-pub use two_way::record::{Provenance, ReplayCause, TwoWayValue, forget_replaced, has_crossed};
+pub use two_way::record::{
+    Provenance, ReplayCause, TwoWayValue, forget_replaced, has_crossed, may_have_deleted,
+};
 pub use two_way::schedule::{ComparisonReason, ComparisonSchedule};
 pub use two_way::scope::{BrokerScope, Counterpart, PairScope};
 pub use two_way::side::{BySide, PairSide};

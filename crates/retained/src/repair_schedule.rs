@@ -38,7 +38,7 @@ impl RepairSchedule {
     /// Takes the time of the latest cut.
     pub fn observe(&mut self, cut_off_at: Option<Duration>, now: Duration, wall: Timestamp) {
         let is_new = std::mem::replace(&mut self.cut_off_at, cut_off_at) != cut_off_at;
-        if let Some(at) = cut_off_at.filter(|_| is_new) {
+        if is_new && let Some(at) = cut_off_at {
             self.request(wall.before(now.saturating_sub(at) + self.interval));
         }
     }

@@ -36,7 +36,6 @@ use crate::delivery::binding;
 use crate::delivery::binding::RunningBinding;
 use crate::delivery::lane::Lane;
 use crate::memory::{ENTRY_OVERHEAD, RuntimeMemory};
-use crate::route::loop_mark::remove_marks;
 use crate::settlement::window::{SyncDelay, SyncGroupTracker, WindowTracker};
 use crate::settlement::{self, SettlementToken, Urgency};
 use crate::telemetry::ages::ClockReading;
@@ -592,25 +591,11 @@ impl Intake {
             };
             bindings.retain(|it| has_state(it) || !routes.has_stored(it, &stored));
         }
-        if let Some(replay) = &delivery.replay {
-            stored.message.qos = replay.qos;
-            // A retained message that returns to a broker without its data has not gone round in a loop.
-            remove_marks(&mut stored.message.properties.user_properties);
-            if routes.keep_receivers(replay, &stored.message.topic, &mut bindings) {
-                self.metrics.replays_skipped.inc();
-            }
-        }
-        routes.clear_outdated_retain_flag(&mut stored.message, &bindings);
-        if !bindings.is_empty() && (stored.message.retain || routes.retains_always) {
-            stored.received = state.order.stamp(&stored.message.topic, received);
+        let replay = delivery.replay.as_ref();
+        if routes.apply_retained_rules(&mut stored, replay, &mut bindings, &mut state.order) {
+            self.metrics.replays_skipped.inc();
         }
         let stored = Arc::new(stored);
-        if let Some(since) = delivery.replay.as_ref().and_then(|it| it.written_since) {
-            routes.keep_writers(since, &stored, &mut bindings);
-            self.metrics
-                .replays_skipped
-                .inc_by(bindings.is_empty().into());
-        }
         if let Some((session, kind)) = archived_as {
             self.trail.archive().keep(&stored, session, kind);
         }

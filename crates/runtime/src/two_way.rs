@@ -19,7 +19,7 @@ use tokio::sync::{Notify, Semaphore};
 
 use self::observer::SideObserver;
 use crate::delivery::binding::RunningBinding;
-use crate::route::two_way::{Direction, leads_to_partner};
+use crate::route::two_way::{CrossingRoutes, leads_to_partner};
 use crate::{BindingSpec, ConditionType, ReplayPolicy, RouteSpec, Symptom};
 
 /// A condition names so many topics.
@@ -55,7 +55,7 @@ struct PairedBroker {
     sink: Arc<dyn Sink>,
     /// All routes that read from the session.
     routes: Vec<RouteSpec>,
-    direction: Direction,
+    direction: CrossingRoutes,
     /// The bindings of `direction`.
     repairers: Arc<[BindingKey]>,
     /// The bindings to third destinations that catch up with the first fetch.
@@ -188,12 +188,11 @@ impl BrokerPair {
     }
 
     /// The two sessions, if a comparison is due or running.
-    pub(crate) fn comparing(&self) -> impl Iterator<Item = &Name> {
-        let is_comparing = !self.state.lock().schedule.is_idle();
-        self.brokers
-            .iter()
-            .filter(move |_| is_comparing)
-            .map(|it| &it.name)
+    pub(crate) fn comparing(&self) -> Vec<&Name> {
+        if self.state.lock().schedule.is_idle() {
+            return Vec::new();
+        }
+        self.brokers.iter().map(|it| &it.name).collect()
     }
 
     /// The condition that names the topics whose retained messages differ.
@@ -287,7 +286,7 @@ impl PairedBroker {
         let routes = candidates.routes.iter().filter(|it| it.source == *name);
         let routes: Vec<_> = routes.cloned().collect();
         let id = routes.iter().find_map(|it| it.source_id.as_ref());
-        let direction = Direction::new(&routes, name, other);
+        let direction = CrossingRoutes::new(&routes, name, other);
         let (mut followers, mut lanes) = (Vec::new(), Vec::new());
         for &(route, spec, binding) in &candidates.bindings {
             if route.source != *name {

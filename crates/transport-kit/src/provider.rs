@@ -89,8 +89,8 @@ pub struct SessionSection<'a> {
     pub published_qos: Option<QoS>,
     /// Whether routes in opposite directions need No Local at this session.
     pub two_way: bool,
-    /// Whether its routes only copy its retained messages, so that no binding minds a replay that looks like a new
-    /// message.
+    /// Whether its routes need the retain flag, and only copy states. So no binding minds a replay that looks like a new
+    /// message. None of them reads what the session itself publishes.
     pub is_mirrored: bool,
 }
 

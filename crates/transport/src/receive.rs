@@ -194,7 +194,8 @@ impl MqttReader {
             clock: Arc::clone(&clock),
         };
         let one_way = OneWayTopics::new(&records, is_exclusive);
-        let two_way = TwoWayTopics::new(records, config.client_id.clone(), is_exclusive);
+        let mut two_way = TwoWayTopics::new(records, config.client_id.clone(), is_exclusive);
+        two_way.may_lack_flags = config.protocol == bridge_mqtt::Protocol::V311;
         let acks = Arc::new(AckSender::new(Arc::clone(&line), Arc::clone(&counters)));
         let drops = DropCounter::new(&config, &line, &counters, &clock, state.own.clone(), true);
         let session = WriterShared::new(config, counters, line, role.clone(), two_way, drops);

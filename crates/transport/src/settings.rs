@@ -60,7 +60,7 @@ struct MqttSessionSection {
     protocol: Protocol,
     /// `true` tells an MQTT 3.1.1 broker that this client is a bridge; Mosquitto then keeps the
     /// retain flag of the messages that it sends, and does not send the session its own messages;
-    /// the default is `true` for a session with two-way routes, and for a source whose routes only copy to brokers.
+    /// the default is `true` for a session with two-way routes, and for a source whose routes only copy states.
     bridge_bit: Option<bool>,
     /// `true`: if a broker refuses the bridge bit, the session connects without it; the routes must
     /// form no loop without the bit. The default is `true` where the bit is only the default of a source.
@@ -304,12 +304,9 @@ fn read_session(
     let identity = identity?;
     let largest = u32::try_from(bridge.memory.largest_message()).unwrap_or(u32::MAX);
     let is_v311 = fields.protocol == Protocol::V311;
-    // The bit also means No Local, and a cloud service may punish a version that it does not know.
-    let tries_bridge_bit = is_v311
-        && fields.bridge_bit.is_none()
-        && fields.preset.is_none()
-        && session.is_mirrored
-        && !session.roles().destination;
+    // A cloud service may punish a version that it does not know.
+    let tries_bridge_bit =
+        is_v311 && fields.bridge_bit.is_none() && fields.preset.is_none() && session.is_mirrored;
     let values_file = format!("{}.values", session.id);
     let mut config = SessionConfig {
         name: session.name.clone(),

@@ -15,6 +15,7 @@ const HIDDEN: u8 = 2;
 const WRITTEN_OTHERWISE: u8 = 4;
 /// `history` is stored in the place of `receivers`, which only the message of a client has.
 const HAS_HISTORY: u8 = 8;
+const PREDATES_BRIDGE: u8 = 16;
 
 /// Names a topic at a session. Both parts are digests, so all keys have the same size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
@@ -68,6 +69,8 @@ pub struct TwoWayState {
     pub is_written: bool,
     /// The broker has accepted a repair, and has not shown the topic since. Its access rules may hide it.
     pub is_hidden: bool,
+    /// The bridge has found a message here, and no message of the topic has crossed since.
+    pub predates_bridge: bool,
     /// A Bloom filter of the latest payload of a client, and of those that the bridge has offered since. It is zero
     /// until the first of these offers.
     pub history: u32,
@@ -264,6 +267,7 @@ impl TwoWayState {
         let number = |digest: Option<RetainedDigest>| digest.map_or(0, RetainedDigest::number);
         let flags = (u8::from(self.is_contested) * CONTESTED)
             | (u8::from(self.is_hidden) * HIDDEN)
+            | (u8::from(self.predates_bridge) * PREDATES_BRIDGE)
             | (u8::from(self.history != 0) * HAS_HISTORY)
             | (u8::from(self.is_written != self.seems_written()) * WRITTEN_OTHERWISE);
         let small = [self.origin as u8, self.offer as u8, self.number, flags];
@@ -314,6 +318,7 @@ impl TwoWayState {
             is_contested: flags & CONTESTED != 0,
             is_written: false,
             is_hidden: flags & HIDDEN != 0,
+            predates_bridge: flags & PREDATES_BRIDGE != 0,
             history,
         };
         state.is_written = state.seems_written() != (flags & WRITTEN_OTHERWISE != 0);
@@ -346,6 +351,7 @@ mod tests {
             is_contested: true,
             is_written: false,
             is_hidden: true,
+            predates_bridge: true,
             history: 0,
         };
         let copied = TwoWayState {

@@ -243,6 +243,7 @@ impl TopicPair<'_> {
 /// Both brokers have `value`, so it is no change any more.
 fn agree(state: &mut TwoWayState, value: Option<RetainedDigest>) {
     state.is_hidden = false;
+    state.predates_bridge = false;
     if state.payload == value && state.origin == RetainedOrigin::Client {
         state.origin = RetainedOrigin::Forwarded;
     }

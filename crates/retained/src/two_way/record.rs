@@ -61,6 +61,13 @@ pub fn forget_replaced(state: &mut TwoWayState) {
     }
 }
 
+/// An empty message has come from a broker that may have removed its retain flag. If the broker lacks the topic
+/// later, that is no proof of a loss.
+pub fn may_have_deleted(state: &mut TwoWayState) {
+    let is_echo = state.pending.or(state.payload) == Some(RetainedDigest::of(&[]));
+    state.is_written |= state.payload.is_some() && !is_echo;
+}
+
 /// Whether the records of a topic at both brokers show two messages that have replaced each other.
 pub fn has_crossed(mut one: TwoWayState, mut other: TwoWayState) -> bool {
     forget_replaced(&mut one);
@@ -89,6 +96,7 @@ const fn history_bits(payload: RetainedDigest) -> u32 {
 impl TwoWayValue {
     /// The bridge is about to publish this message. Returns the number for [`Self::answered`].
     pub fn offered(self, state: &mut TwoWayState) -> u8 {
+        state.predates_bridge = false;
         state.history = if state.is_contested {
             0
         } else {
@@ -168,6 +176,7 @@ impl TwoWayValue {
 
     /// The broker has sent this replay, which the record does not explain. A comparison decides about it.
     pub fn seen(self, state: &mut TwoWayState) {
+        state.predates_bridge |= state.payload.is_none() && state.pending.is_none();
         // An older save can only have a message that the broker has had before.
         state.is_written |= self.is_new_to(*state);
         // An open offer is about to replace it.
@@ -204,6 +213,7 @@ impl TwoWayValue {
         }
         if state.origin != RetainedOrigin::Bridge {
             (state.origin, state.receivers) = (RetainedOrigin::Forwarded, self.audience);
+            state.predates_bridge = false;
         }
     }
 

@@ -88,7 +88,10 @@ impl TopicAtBroker {
 
     /// The latest message of the bridge that the broker has not accepted.
     fn offered(self) -> Option<RetainedDigest> {
-        self.record.pending.filter(|_| !self.record.is_contested)
+        if self.record.is_contested {
+            return None;
+        }
+        self.record.pending
     }
 
     fn is_deleted(self) -> bool {
@@ -178,6 +181,10 @@ fn fill(
 
 fn winner(topic: &BySide<TopicAtBroker>, counterpart: Counterpart) -> Option<PairSide> {
     if let Some(writer) = topic.only(|it| it.is_written()) {
+        if topic[writer.other()].record.predates_bridge {
+            // The writer has written before this route led here, so its message may be the older one.
+            return counterpart.ordered_by;
+        }
         // A repair has replaced the latest message of the writer, which has reached the other broker.
         let has_crossed = topic.iter().all(|it| it.freshness() == Freshness::Copied);
         return Some(if has_crossed { writer.other() } else { writer });

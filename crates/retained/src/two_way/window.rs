@@ -138,7 +138,8 @@ impl ReplayWindow {
     pub fn arrived(&mut self, replay: &ExpectedReplay, value: TwoWayValue) {
         let request = u32::try_from(replay.request).unwrap_or(u32::MAX);
         let payload = short_payload(value);
-        (self.arrived).insert(value.key.topic, ArrivedReplay { request, payload });
+        self.arrived
+            .insert(value.key.topic, ArrivedReplay { request, payload });
     }
 
     /// A client has written `topic`. So its earlier records explain no later message.

@@ -3,7 +3,6 @@
 //! `docs/dev/design-changes.md#changes-are-declared`.
 
 mod names;
-mod newest;
 mod record;
 
 use std::borrow::Cow;
@@ -17,12 +16,11 @@ use bridge_core::{
     RetainedRecords, RetainedStore, Seq, Store, StoreFuture, StoreUsage, StoredEntry,
     StoredMessage, Timestamp, Topic, View,
 };
+use bridge_retained::{ArrivalOrder, QueueOffer, RetainedOffers};
 use futures_util::future::{join_all, try_join_all};
 use parking_lot::{Mutex, RwLock};
 
 pub use self::names::QueueNames;
-pub(crate) use self::newest::RetainedOffers;
-use self::newest::{ArrivalOrder, QueueOffer};
 pub use self::record::{QueueRecord, QueueRecorder};
 use crate::memory::RuntimeMemory;
 
@@ -127,15 +125,7 @@ impl BindingQueues {
             now: clock.wall(),
         };
         let mut offers = self.offers.lock();
-        let is_overtaken = match offers.get(key) {
-            Some(latest) => order.is_overtaken_by(offer, latest),
-            // A message that has just arrived is newer than the records, even if the clocks of the replicas differ.
-            None => is_shared && !is_live && order.has_newer_record(key, offer),
-        };
-        if is_shared && !is_overtaken {
-            offers.note(key, offer, order);
-        }
-        is_overtaken
+        offers.is_overtaken((key, offer), is_shared, is_live, order)
     }
 
     fn any(&self, binding: &BindingKey, test: impl FnMut(&BindingKey) -> bool) -> bool {

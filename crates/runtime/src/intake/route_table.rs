@@ -1,11 +1,13 @@
 //! Finds the bindings for the messages of one session. No lookup iterates over all routes.
 
+mod retained;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, Envelope, FilterTrie, Message, Name, RecordSequence, RetainedKey, RetainedRecords,
-    RetainedReplay, SourceExchange, StepArrivalKind, StoredMessage, Timestamp, Topic, TopicFilter,
+    BindingKey, Envelope, FilterTrie, Message, Name, RetainedRecords, SourceExchange,
+    StepArrivalKind, StoredMessage, Topic, TopicFilter,
 };
 use bridge_trail::{ReceiveKind, TrailKey};
 
@@ -39,7 +41,7 @@ pub(super) struct RouteTable {
     /// Whether a route unpacks bundles.
     pub(super) unpacks: bool,
     /// Whether a binding retains messages that were not published as retained ones.
-    pub(super) retains_always: bool,
+    retains_always: bool,
     /// Whether a route or a binding has steps.
     pub(super) has_steps: bool,
     /// The steps of each queue. A reload changes those of the bindings one after the other.
@@ -344,51 +346,6 @@ impl RouteTable {
         nearest.map_or_default(|(_, bindings)| bindings.as_slice())
     }
 
-    /// While a route moves, clears the retain flag of a message from the old session if the new
-    /// session has already delivered a retained message of its topic (I08).
-    pub(super) fn clear_outdated_retain_flag(
-        &self,
-        message: &mut Message,
-        bindings: &[Arc<RunningBinding>],
-    ) {
-        if !self.has_moves || !message.retain {
-            return;
-        }
-        let is_outdated = |binding: &Arc<RunningBinding>| {
-            let new = self
-                .new_session(binding)
-                .filter(|new| **new != self.session);
-            let key = new.map(|new| moved_key(new, binding, &message.topic));
-            key.is_some_and(|key| self.moved_values.get(key).is_some())
-        };
-        message.retain = !bindings.iter().all(is_outdated);
-    }
-
-    /// Notes a retained message of the new session of a move. Call this only for the `bindings` that get it: a
-    /// message that a step has dropped replaces no older one.
-    pub(super) fn note_moved_value(
-        &self,
-        stored: &StoredMessage,
-        bindings: &[Arc<RunningBinding>],
-    ) {
-        if !self.has_moves || !stored.message.retain {
-            return;
-        }
-        for binding in bindings
-            .iter()
-            .filter(|it| self.new_session(it) == Some(&self.session))
-        {
-            let key = moved_key(&self.session, binding, &stored.message.topic);
-            (self.moved_values).note(key, stored.received, stored.received);
-        }
-    }
-
-    /// The session to which the route of `binding` moves, if it does.
-    fn new_session(&self, binding: &RunningBinding) -> Option<&Name> {
-        let route = self.route_of(binding)?;
-        route.moved_from.is_some().then_some(&route.source)
-    }
-
     /// Removes the bindings of the routes that unpack bundles, and returns them.
     pub(super) fn take_unpacking(
         &self,
@@ -411,56 +368,6 @@ impl RouteTable {
                 .is_some_and(|route| !route.unpack.is_empty() && route.matches(topic))
         });
     }
-
-    /// Removes the bindings that have not written the topic of `stored` since `since`. A binding stays if
-    /// its steps may change that topic.
-    pub(super) fn keep_writers(
-        &self,
-        since: Timestamp,
-        stored: &StoredMessage,
-        bindings: &mut Vec<Arc<RunningBinding>>,
-    ) {
-        bindings.retain(|binding| {
-            let records = &binding.store.retained;
-            let config = binding.config();
-            let topic = config.spec.destination_topic(stored, &config.key.route);
-            let key = topic.map(|topic| RetainedKey::of_queue(&binding.queue_key, &topic));
-            let record = key.and_then(|key| records.get(key));
-            let changed = record.map_or_else(|| records.usage().forgotten, |it| it.sequence);
-            let is_unknown = self.steps_of(binding).is_some() && config.spec.topic.reads_message();
-            changed >= RecordSequence::at(since) || is_unknown
-        });
-    }
-
-    /// Removes the bindings that do not get a replay. Returns whether it counts as skipped.
-    pub(super) fn keep_receivers(
-        &self,
-        replay: &RetainedReplay,
-        topic: &Topic,
-        bindings: &mut Vec<Arc<RunningBinding>>,
-    ) -> bool {
-        if !replay.crosses {
-            bindings.retain(|binding| {
-                let mut filters = self.crossing.get(&binding.queue_key).into_iter().flatten();
-                !filters.any(|filter| filter.matches(topic))
-            });
-        }
-        if let Some(requested) = &replay.bindings {
-            bindings.retain(|binding| requested.contains(&binding.key()));
-            return bindings.is_empty();
-        }
-        let before = bindings.len();
-        bindings.retain(|binding| {
-            self.route_of(binding)
-                .is_none_or(|route| route.replays_to(&binding.config().spec))
-        });
-        bindings.len() < before || bindings.is_empty()
-    }
-}
-
-/// The key of a topic that `binding` has got from the new session of a move.
-fn moved_key(new_session: &Name, binding: &RunningBinding, topic: &Topic) -> RetainedKey {
-    RetainedKey::new(&format!("{new_session} {}", binding.queue_key), topic)
 }
 
 /// How many of the first levels of `topic` match `filter`. An invalid message counts with its own topic.

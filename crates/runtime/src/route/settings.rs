@@ -28,7 +28,7 @@ pub struct RouteSection {
     #[schemars(extend("default" = "forward"))]
     pub direction: RouteDirection,
     /// With `direction: both`: the session whose broker decides the order of retained messages, so that
-    /// both sides may write the same topic; it needs MQTT 5, and sends each message of the bridge back;
+    /// a topic that both sides write needs no comparison; it needs MQTT 5, and sends each message of the bridge back;
     /// all bridges at one hub must name the hub.
     pub ordered_by: Option<String>,
     /// When the bridge acknowledges a message to the source.

@@ -285,10 +285,11 @@ impl RouteSpec {
             && !self.is_two_way()
     }
 
-    /// Whether the route catches up, and copies the messages unchanged to destinations that retain them.
+    /// Whether the route only copies states, so that a replay which looks like a new message does no harm.
     pub fn only_mirrors(&self) -> bool {
-        let mirrors = |it: &BindingSpec| it.retain == RetainPolicy::Keep && self.mirrors_to(it);
-        self.catches_up() && !self.has_steps() && self.bindings.iter().all(mirrors)
+        let counts = |it: &StepSpec| it.step.durability() == Durability::Results;
+        let mirrors = |it: &BindingSpec| self.mirrors_to(it) && !self.steps_of(it).any(counts);
+        self.catches_up() && self.bindings.iter().all(mirrors)
     }
 
     pub(crate) fn has_qos_2(&self) -> bool {
@@ -400,9 +401,12 @@ impl BindingSpec {
 
     /// Whether the destination keeps the last message of a topic, or passes the retain flag on to a broker.
     fn keeps_state(&self) -> bool {
-        self.retain != RetainPolicy::Never
-            || self.envelope.upserts
-            || self.envelope.mqtt_header == HeaderPolicy::Add
+        self.retain == RetainPolicy::Always || self.envelope.upserts || self.passes_retain_flag()
+    }
+
+    /// Whether the retain flag of a message reaches a broker, directly or through another bridge.
+    pub fn passes_retain_flag(&self) -> bool {
+        self.retain == RetainPolicy::Keep || self.envelope.mqtt_header == HeaderPolicy::Add
     }
 
     /// Says that `max_in_flight` limits a backlog, and what would help.

@@ -6,7 +6,7 @@ use crate::{BindingSpec, ReplayPolicy, RetainPolicy, RouteSpec};
 
 /// The two-way routes from one session to another one that take replays.
 #[derive(Debug, Default)]
-pub(crate) struct Direction {
+pub(crate) struct CrossingRoutes {
     pub(crate) bindings: Vec<(RouteSpec, BindingSpec)>,
     /// The indexes of the bindings, under their two-way filters.
     filters: FilterTrie<usize>,
@@ -35,7 +35,7 @@ pub fn two_way_filters(route: &RouteSpec) -> impl Iterator<Item = &TopicFilter> 
     two_way.map(|it| &it.filter)
 }
 
-impl Direction {
+impl CrossingRoutes {
     pub(crate) fn new(routes: &[RouteSpec], from: &Name, to: &Name) -> Self {
         let mut direction = Self::default();
         let is_used = |route: &&RouteSpec| {

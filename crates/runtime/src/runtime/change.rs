@@ -238,7 +238,8 @@ impl Runtime {
     /// Lets one task compare each pair of brokers.
     fn update_comparers(&mut self) {
         let topology = self.overview.topology.current();
-        (self.comparers).retain(|(old, _)| topology.pairs.iter().any(|it| Arc::ptr_eq(it, old)));
+        self.comparers
+            .retain(|(old, _)| topology.pairs.iter().any(|it| Arc::ptr_eq(it, old)));
         for pair in &topology.pairs {
             if !self.comparers.iter().any(|(old, _)| Arc::ptr_eq(old, pair)) {
                 let guard = self.spawn(pair.clone().run());

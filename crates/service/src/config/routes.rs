@@ -111,15 +111,25 @@ pub(super) fn read<'a>(
 
 /// Sets [`is_mirrored`](bridge_transport_kit::SessionSection::is_mirrored).
 fn mark_mirrored(routes: &[PendingRoute<'_>], sessions: &mut SessionTable<'_>) {
-    let mut sources = BTreeMap::new();
-    for PendingRoute { spec, .. } in routes {
-        for source in spec.sources() {
-            *sources.entry(source).or_insert(true) &= spec.only_mirrors();
+    let specs: Vec<_> = routes.iter().map(|route| &route.spec).collect();
+    let mut mirrored = BTreeSet::new();
+    for spec in &specs {
+        if spec.bindings.iter().any(BindingSpec::passes_retain_flag) {
+            mirrored.extend(spec.sources());
         }
     }
-    for (name, is_mirrored) in sources {
+    let own_messages = two_way::topic_matches(&specs, |name| mirrored.contains(name));
+    let hearing: BTreeSet<_> = own_messages.iter().map(|it| it.reader).collect();
+    for (index, spec) in specs.iter().enumerate() {
+        if hearing.contains(&index) || !spec.only_mirrors() {
+            for source in spec.sources() {
+                mirrored.remove(source);
+            }
+        }
+    }
+    for name in mirrored {
         if let Some(session) = sessions.get_mut(name) {
-            session.is_mirrored = is_mirrored;
+            session.is_mirrored = true;
         }
     }
 }

@@ -40,7 +40,7 @@ pub(super) async fn log_in(
         Ok(login) => return Some(login),
         Err(refusal) => refusal,
     };
-    let falls_back = own.bridge_bit_fallback && refusal.may_refuse_version();
+    let falls_back = own.bridge_bit_fallback && refusal.may_refuse_bridge_bit();
     for (protocol, bridge_bit) in other_versions(own, is_two_way, &refusal) {
         let other = SessionConfig {
             protocol,

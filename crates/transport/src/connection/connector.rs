@@ -69,7 +69,7 @@ enum BridgeBit {
     /// The broker has not answered a CONNECT with the bit yet.
     Untried,
     Accepted,
-    /// The broker has closed one connection without an answer, which can have any cause.
+    /// The broker has refused one connection in a way that can have any cause.
     Unanswered,
     /// It has done that again. One attempt without the bit shows whether that was why.
     Suspected,
@@ -234,8 +234,8 @@ impl BrokerConnector {
         self.change_bridge_bit(|bit| match bit {
             BridgeBit::Suspected | BridgeBit::Avoided => BridgeBit::Unanswered,
             _ if reason.refuses_version() => BridgeBit::Off,
-            BridgeBit::Untried if reason.may_refuse_version() => BridgeBit::Unanswered,
-            BridgeBit::Unanswered if reason.may_refuse_version() => BridgeBit::Suspected,
+            BridgeBit::Untried if reason.may_refuse_bridge_bit() => BridgeBit::Unanswered,
+            BridgeBit::Unanswered if reason.may_refuse_bridge_bit() => BridgeBit::Suspected,
             same => same,
         });
         had_bit && !self.sets_bridge_bit()

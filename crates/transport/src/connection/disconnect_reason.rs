@@ -200,6 +200,12 @@ impl DisconnectReason {
         self.refuses_version() || matches!(self, Self::ClosedUnanswered)
     }
 
+    /// The same for the bridge bit. A broker that does not know the bit may misread the login or the client id.
+    pub(crate) const fn may_refuse_bridge_bit(&self) -> bool {
+        self.may_refuse_version()
+            || matches!(self, Self::Refused((code, _)) if matches!(code.get(), 0x85..=0x87))
+    }
+
     /// Whether the broker said that another client has taken over the session.
     pub(crate) fn is_takeover(&self) -> bool {
         matches!(self, Self::Disconnected((code, _)) if code.rule().closing == DisconnectClass::TakenOver)

@@ -498,7 +498,8 @@ impl SubscriberMachine {
         (self.planner).connected(&broker.endpoint, broker.last_close, now, random);
         self.planner.session_began(broker.connack.session_present);
         let is_v311 = self.config.protocol == Protocol::V311;
-        (self.tracker).set_flag_is_proof(is_v311 && !broker.has_bridge_bit);
+        self.tracker
+            .set_flag_is_proof(is_v311 && !broker.has_bridge_bit);
         self.connection.ledger.has_bridge_bit = is_v311 && broker.has_bridge_bit;
         self.connection.broker = Some(broker);
         self.then([SubscribeStep::Load.into()]);

@@ -18,7 +18,7 @@ use bridge_core::{
 use bridge_mqtt::ConnAck;
 use bridge_retained::{
     MissingSessions, Provenance, ReplayCause, ReplayRule, ReplayWindow, TwoWayValue,
-    forget_replaced,
+    forget_replaced, may_have_deleted,
 };
 
 use super::marks::EchoMarks;
@@ -41,6 +41,8 @@ pub(crate) struct TwoWayTopics {
     has_foreign_records: bool,
     /// The broker of the latest connection.
     endpoint: Option<String>,
+    /// The broker may remove the retain flag of new messages, as on MQTT 3.1.1.
+    pub(crate) may_lack_flags: bool,
     /// Whether the session has a two-way route.
     is_used: bool,
     pub(crate) observers: Observers,
@@ -136,6 +138,7 @@ impl TwoWayTopics {
             marks: EchoMarks::new(client_id),
             window: ReplayWindow::default(),
             endpoint: None,
+            may_lack_flags: false,
             is_used: false,
             observers: Observers::default(),
         }
@@ -283,6 +286,10 @@ impl TwoWayTopics {
         Repair::take_from(message);
         let Some(value) = self.value(message) else {
             self.records.forget(message);
+            if self.may_lack_flags && self.is_used && message.payload.is_empty() {
+                let key = RetainedKey::in_session(self.records.session, &message.topic);
+                self.records.update(key, may_have_deleted);
+            }
             return match arrival {
                 ArrivalPath::Fetched(replay, _) => ForwardDecision::Forward(Some(replay), None),
                 ArrivalPath::Regular { .. } if is_marked => ForwardDecision::Echo,
@@ -414,7 +421,8 @@ impl TwoWayTopics {
         // An older message that is redriven to this broker must not replace this one.
         let now = self.records.clock.wall();
         self.records.all.note(value.key, now, now);
-        (self.observers).written(&message.topic, value.key, follows_bridge);
+        self.observers
+            .written(&message.topic, value.key, follows_bridge);
         self.forward(value, replay)
     }
 

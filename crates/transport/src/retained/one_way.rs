@@ -152,7 +152,9 @@ impl OneWayTopics {
 
     pub(crate) fn set_overflowed(&self, has_overflowed: bool) {
         let now = self.records.clock.wall();
-        (self.records.all).set_mark(self.overflow_key(), has_overflowed.into(), now);
+        self.records
+            .all
+            .set_mark(self.overflow_key(), has_overflowed.into(), now);
     }
 
     /// Some bindings have asked for a message that they all have already.

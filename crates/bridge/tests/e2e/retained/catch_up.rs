@@ -11,6 +11,10 @@ use crate::fixture::{Bridge, TIMEOUT, eventually, publish, take_down, values};
 const ALL: &str =
     "all: { from: { session: plant, topics: ['v/#'] }, bindings: { out: { session: cloud } } }";
 
+fn plant_and_cloud(url: &str, fields: &str, cloud: &Mosquitto) -> [(&'static str, String); 2] {
+    [mqtt("plant", url, fields), mqtt("cloud", &cloud.url(), "")]
+}
+
 async fn change_with_qos_0(source: &Mosquitto, count: usize, payload: &str) {
     let state = |number| RawPublish::new(format!("v/{number}"), payload.to_owned());
     let states = (0..count).map(|number| state(number).qos(0).retained());
@@ -37,10 +41,7 @@ async fn i44_only_the_states_that_have_changed_in_a_gap_are_forwarded_after_it()
     let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
     let mut line = Proxy::start(source.port()).await;
     retain(source.port(), "v", 30, "first").await;
-    let sessions = [
-        mqtt("plant", &line.url(), ""),
-        mqtt("cloud", &cloud.url(), ""),
-    ];
+    let sessions = plant_and_cloud(&line.url(), "", &cloud);
     let mut bridge = start_bridge(&sessions, &[ALL]).await;
     until_same_values(cloud.port(), source.port()).await;
 
@@ -73,10 +74,7 @@ async fn i44_a_source_with_mqtt_3_1_1_keeps_its_retain_flags_and_catches_up() {
     let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
     let mut line = Proxy::start(source.port()).await;
     retain(source.port(), "v", 30, "first").await;
-    let sessions = [
-        mqtt("plant", &line.url(), "protocol: 3.1.1"),
-        mqtt("cloud", &cloud.url(), ""),
-    ];
+    let sessions = plant_and_cloud(&line.url(), "protocol: 3.1.1", &cloud);
     let mut bridge = start_bridge(&sessions, &[ALL]).await;
     until_same_values(cloud.port(), source.port()).await;
     retain(source.port(), "v", 10, "live").await;
@@ -98,13 +96,51 @@ async fn i44_a_source_with_mqtt_3_1_1_keeps_its_retain_flags_and_catches_up() {
 }
 
 #[tokio::test]
+async fn i44_a_source_with_mqtt_3_1_1_keeps_its_retain_flags_with_steps_and_with_commands() {
+    let with_steps = |steps| ALL.replace("bindings:", &format!("steps: [{steps}], bindings:"));
+    let commands = "down: { from: { session: cloud, topics: ['commands/#'] }, \
+                    bindings: { out: { session: plant } } }";
+    let (filter, changes) = (
+        with_steps("{ filter: 'true' }"),
+        with_steps("{ on_change: {} }"),
+    );
+    for routes in [&[&*filter][..], &[&changes], &[ALL, commands]] {
+        let (source, mut cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+        retain(source.port(), "v", 30, "1").await;
+        let sessions = plant_and_cloud(&source.url(), "protocol: 3.1.1", &cloud);
+        let mut bridge = start_bridge(&sessions, routes).await;
+        until_same_values(cloud.port(), source.port()).await;
+        retain(source.port(), "v", 10, "2").await;
+        until_same_values(cloud.port(), source.port()).await;
+
+        bridge.stop().await;
+        change_with_qos_0(&source, 20, "3").await;
+        bridge.start_again().await;
+        until_same_values(cloud.port(), source.port()).await;
+
+        cloud.restart().await;
+        until_same_values(cloud.port(), source.port()).await;
+        bridge.until_logged("retained_restored", 1).await;
+        assert_eq!(bridge.logged("retained_not_restored"), 0, "{routes:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_route_still_reads_what_its_session_with_mqtt_3_1_1_publishes() {
+    let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+    let sessions = plant_and_cloud(&source.url(), "protocol: 3.1.1", &cloud);
+    let local = "local: { from: { session: plant, topics: ['raw/#'] }, \
+                 bindings: { out: { session: plant, add_prefix: v/ } } }";
+    let bridge = start_bridge(&sessions, &[ALL, local]).await;
+    publish(source.port(), [RawPublish::new("raw/1", "x")]).await;
+    bridge.delivers("all", 1).await;
+}
+
+#[tokio::test]
 async fn a_source_that_refuses_the_default_bridge_bit_is_read_without_it() {
     let (source, cloud) = (Nats::start().await, Mosquitto::start().await);
     let url = format!("mqtt://127.0.0.1:{}", source.port());
-    let sessions = [
-        mqtt("plant", &url, "protocol: 3.1.1"),
-        mqtt("cloud", &cloud.url(), ""),
-    ];
+    let sessions = plant_and_cloud(&url, "protocol: 3.1.1", &cloud);
     let bridge = start_bridge(&sessions, &[ALL]).await;
     let device = ClientOptions::new("device").protocol(ProtocolLevel::V311);
     let mut device = device.connect(source.port()).await.unwrap();
@@ -118,10 +154,7 @@ async fn one_connection_that_is_cut_before_its_answer_does_not_end_the_bridge_bi
     let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
     let line = Proxy::start(source.port()).await;
     line.cut_after(1);
-    let sessions = [
-        mqtt("plant", &line.url(), "protocol: 3.1.1"),
-        mqtt("cloud", &cloud.url(), ""),
-    ];
+    let sessions = plant_and_cloud(&line.url(), "protocol: 3.1.1", &cloud);
     let bridge = start_bridge(&sessions, &[ALL]).await;
     assert!(!line.will_cut());
     retain(source.port(), "v", 3, "live").await;
@@ -166,10 +199,7 @@ async fn i44_an_ephemeral_source_forwards_no_unchanged_state_after_a_reconnect()
     let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
     let line = Proxy::start(source.port()).await;
     retain(source.port(), "v", 30, "1").await;
-    let sessions = [
-        mqtt("plant", &line.url(), "session_mode: ephemeral"),
-        mqtt("cloud", &cloud.url(), ""),
-    ];
+    let sessions = plant_and_cloud(&line.url(), "session_mode: ephemeral", &cloud);
     let bridge = start_bridge(&sessions, &[ALL]).await;
     until_fetched(&source, 1).await;
     bridge.drained(30).await;
@@ -189,10 +219,7 @@ async fn i44_a_state_whose_expiry_is_renewed_in_a_gap_is_forwarded() {
         state.with(RawProperty::MessageExpiry(seconds))
     };
     publish(source.port(), [online(100)]).await;
-    let sessions = [
-        mqtt("plant", &source.url(), ""),
-        mqtt("cloud", &cloud.url(), ""),
-    ];
+    let sessions = plant_and_cloud(&source.url(), "", &cloud);
     let mut bridge = start_bridge(&sessions, &[ALL]).await;
     bridge.drained(1).await;
     bridge.stop().await;
@@ -208,10 +235,7 @@ async fn i44_no_fetch_after_a_gap_replaces_a_newer_message_that_the_source_does_
         ("retain: always", RawPublish::new("v/0", "newer")),
     ] {
         let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
-        let sessions = [
-            mqtt("plant", &source.url(), ""),
-            mqtt("cloud", &cloud.url(), ""),
-        ];
+        let sessions = plant_and_cloud(&source.url(), "", &cloud);
         let route = format!(
             "all: {{ from: {{ session: plant, topics: ['v/#'] }}, bindings: {{ \
              out: {{ session: cloud, {binding} }}, copy: {{ session: cloud, topic: 'copy/{{topic}}' }} }} }}"

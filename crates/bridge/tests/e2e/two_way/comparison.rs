@@ -4,7 +4,7 @@ use bridge_testkit::{CutMode, Mosquitto, Proxy, RawPublish, TestConfig, wait_for
 
 use super::retained::{TOPICS, all, retained};
 use super::{BOTH, BY_HAND, CLOUD, PLANT, PREFIXED, PROTOCOLS, TwoWay};
-use crate::fixture::{Bridge, TIMEOUT, assert_says, publish, values_below};
+use crate::fixture::{Bridge, TIMEOUT, assert_says, publish, subscriber, values_below};
 
 const MODES: [&str; 2] = ["persistent", "ephemeral"];
 
@@ -131,6 +131,46 @@ async fn i44_a_deletion_that_the_bridge_has_missed_is_named_and_neither_undone_n
     env.until_both_have(&[]).await;
     let status = env.bridge.ask("status").await.out;
     assert!(!status.contains("different retained"), "{status}");
+}
+
+#[tokio::test]
+async fn i44_a_new_prefix_overwrites_no_message_that_the_bridge_has_never_seen() {
+    for protocol in PROTOCOLS {
+        let mut env = TwoWay::start(protocol, BOTH).await;
+        env.write(PLANT, "a", "plant").await;
+        env.seen().await;
+        env.publish(CLOUD, retained("p/7/a", "cloud")).await;
+        env.bridge.stop().await;
+        env.set_routes(PREFIXED);
+        env.prefixes[CLOUD] = "p/7/";
+        env.bridge.start_again().await;
+        for _ in 0..2 {
+            env.bridge.until_status("different retained messages").await;
+            assert_eq!(env.values_at(PLANT).await, all("a", "plant"), "{protocol}");
+            assert_eq!(env.values_at(CLOUD).await, all("a", "cloud"), "{protocol}");
+            env.bridge.restart().await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn i44_a_deletion_that_has_lost_its_retain_flag_is_named_and_not_undone() {
+    let (plant, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+    let config = TestConfig::between(plant.url(), cloud.url()).route("direction: both");
+    let config = config.cloud("protocol: 3.1.1").cloud("bridge_bit: false");
+    let mut bridge = Bridge::start(&config.topics(&["xyz/#"])).await;
+    let mut at_plant = subscriber(plant.port()).await;
+    let message = |payload| RawPublish::new("xyz/lamp", payload).retained();
+    bridge.compared().await;
+    publish(plant.port(), [message("on")]).await;
+    // The message comes back once.
+    at_plant.collect(2, TIMEOUT).await.unwrap();
+    publish(cloud.port(), [message("")]).await;
+    assert_eq!(at_plant.recv(TIMEOUT).await.unwrap().text(), "");
+    bridge.restart().await;
+    bridge.until_status("“xyz/lamp”").await;
+    assert_eq!(values_below(cloud.port(), "xyz/").await, [""; 0]);
+    assert_eq!(values_below(plant.port(), "xyz/").await, ["lamp=on"]);
 }
 
 #[tokio::test]

@@ -18,6 +18,7 @@ fn topic(text: &str) -> TopicAtBroker {
             "refused" => record.pending = digest(payload),
             "open" => (record.offer, record.pending) = (OfferState::Open, digest(payload)),
             "written" => record.is_written = true,
+            "found" => record.predates_bridge = true,
             "hidden" => record.is_hidden = true,
             _ => panic!("{word}"),
         }
@@ -56,6 +57,10 @@ fn i44_each_topic_gets_the_decision_of_its_row() {
         ("a", "b", "lost", Report),
         ("a", "-", "lost cut_off", Report),
         ("a", "b", "lost ordered", CopyFrom(From)),
+        // The route leads to another prefix or broker.
+        ("a sent=a written", "b found", "edited", Report),
+        ("- sent=- written", "b found", "", Report),
+        ("a found", "b sent=b written", "ordered", CopyFrom(From)),
         // A change in a gap.
         ("b sent=a written", "a copied=a", "", CopyFrom(From)),
         ("b sent=a", "a copied=a", "", CopyFrom(From)),

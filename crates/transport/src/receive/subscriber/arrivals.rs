@@ -52,11 +52,15 @@ impl SubscriberMachine {
         if let Some(filter) = self.tracker.take_at_limit() {
             log_incomplete(&self.config.name, Some(&filter));
         }
+        let mut if_unchanged = self.tracker.take_if_unchanged();
+        if is_repeated {
+            // It may belong to a restore of an earlier connection.
+            if_unchanged = None;
+        }
         let arrival = ArrivalPath::Regular {
             replay,
             is_repeated,
-            // It may belong to a restore of an earlier connection.
-            if_unchanged: self.tracker.take_if_unchanged().filter(|_| !is_repeated),
+            if_unchanged,
         };
         ReceivedMessage::Taken(arrival, None)
     }

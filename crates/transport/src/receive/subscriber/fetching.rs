@@ -398,7 +398,7 @@ impl SubscriberMachine {
         for (asked, code) in request.iter().zip(codes) {
             if !code.is_refusal() {
                 job.granted.insert(asked.filter.clone());
-            } else if !self.fetches.latest().is_repeated() {
+            } else if !self.fetches.latest().follows_each_gap() {
                 info!(
                     event = "retained_fetch_refused",
                     session = %self.config.name,
@@ -414,12 +414,16 @@ impl SubscriberMachine {
     fn fetch_received(&mut self) {
         self.backoff.survived();
         let took = self.line.now.saturating_sub(self.backoff.requested_at());
-        let is_routine = self.fetches.latest().is_repeated();
+        let follows_each_gap = self.fetches.latest().follows_each_gap();
         // The reconnect after a slow routine fetch would cause the next one. So only a large one counts, and is the last.
-        let least = if is_routine { USUAL_QUEUE_LIMIT } else { 1 };
+        let least = if follows_each_gap {
+            USUAL_QUEUE_LIMIT
+        } else {
+            1
+        };
         if took > SLOW_FETCH && self.fetches.values() >= least {
             self.connection.was_slow = true;
-            if is_routine {
+            if follows_each_gap {
                 self.effects.push_back(Effect::Overflowed);
             }
             warn!(
@@ -643,8 +647,11 @@ impl SubscriberMachine {
         let renewed = (job.replays_before).map_or(0, |before| self.tracker.arrived() - before);
         let fetch = self.fetches.latest();
         let values = fetch.values + renewed;
-        let is_asked =
-            |filter: &TopicFilter| fetch.subscriptions.iter().any(|it| it.filter == *filter);
+        // The records recognise the replays of a filter that catches up.
+        let is_asked = |filter: &TopicFilter| {
+            fetch.subscriptions.iter().any(|it| it.filter == *filter)
+                && !self.connection.ledger.catches_up_by_renewal(filter)
+        };
         let result = if dropped_before != self.line.dropped_qos0 {
             Err(RetainedError::Incomplete { values })
         } else if self.tracker.unrecognised().any(is_asked) {

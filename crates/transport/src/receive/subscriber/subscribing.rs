@@ -437,7 +437,8 @@ impl SubscriberMachine {
         for asked in &subscriptions {
             let if_unchanged = self.replay_if_unchanged(asked);
             let skips_unchanged = if_unchanged.is_some();
-            (self.tracker).request(&asked.filter, receivers.clone(), if_unchanged);
+            self.tracker
+                .request(&asked.filter, receivers.clone(), if_unchanged);
             if self.connection.ledger.has_bridge_bit && !self.is_serving_request() {
                 self.connection.fetched_for_all.insert(asked.filter.clone());
             }

@@ -199,8 +199,9 @@ impl Fetch {
     }
 
     /// Whether each lost connection can cause this fetch.
-    pub(in crate::receive) fn is_repeated(&self) -> bool {
-        (self.purpose).is_some_and(|it| it.is_routine() || it == FetchPurpose::Compare)
+    pub(in crate::receive) fn follows_each_gap(&self) -> bool {
+        self.purpose
+            .is_some_and(|it| it.is_routine() || it == FetchPurpose::Compare)
     }
 
     /// The subscriptions that have got no retained message.

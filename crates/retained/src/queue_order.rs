@@ -10,8 +10,9 @@ use std::hash::BuildHasher as _;
 use bridge_core::{
     BindingKey, ClockHistory, MessageId, RetainedKey, RetainedRecords, StoredMessage, Timestamp,
 };
-use bridge_retained::MAX_SHIFT;
 use foldhash::fast::RandomState;
+
+use crate::arrival_order::MAX_SHIFT;
 
 /// The topics in each of the two tables. This many just fit into 8,192 slots, which take 0.5 MB.
 const TOPICS_PER_TABLE: usize = 7_168;
@@ -21,14 +22,14 @@ const TOPICS_PER_TABLE: usize = 7_168;
 ///
 /// When the young table is full, it replaces the old one.
 #[derive(Debug, Default)]
-pub(crate) struct RetainedOffers {
+pub struct RetainedOffers {
     young: HashMap<RetainedKey, QueueOffer, RandomState>,
     old: HashMap<RetainedKey, QueueOffer, RandomState>,
 }
 
 /// A retained message that a queue sends.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct QueueOffer {
+pub struct QueueOffer {
     /// A digest of the key of the queue.
     queue: u64,
     /// Names the period of the clock that has shown `received`.
@@ -37,27 +38,52 @@ pub(super) struct QueueOffer {
 }
 
 /// What says which of two messages is the newer one.
-#[derive(Clone, Copy)]
-pub(super) struct ArrivalOrder<'a> {
-    pub(super) records: &'a RetainedRecords,
-    pub(super) history: &'a ClockHistory,
+#[derive(Debug, Clone, Copy)]
+pub struct ArrivalOrder<'a> {
+    /// The records of the destinations.
+    pub records: &'a RetainedRecords,
+    /// The changes of the wall clock.
+    pub history: &'a ClockHistory,
     /// What the wall clock shows.
-    pub(super) now: Timestamp,
+    pub now: Timestamp,
 }
 
 // === impl RetainedOffers ===
 
 impl RetainedOffers {
-    pub(super) fn get(&self, key: RetainedKey) -> Option<QueueOffer> {
+    fn get(&self, key: RetainedKey) -> Option<QueueOffer> {
         self.young.get(&key).or_else(|| self.old.get(&key)).copied()
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    /// Whether no offer is recorded.
+    pub fn is_empty(&self) -> bool {
         self.young.is_empty()
     }
 
+    /// Records the offer of a retained message. Returns whether the message has to be sent without its retain flag,
+    /// because another queue has offered a newer one.
+    ///
+    /// `is_shared` says that other queues write to this destination too. A message that `is_live` has just arrived,
+    /// so it is newer than the records, even if the clocks of the replicas differ.
+    pub fn is_overtaken(
+        &mut self,
+        (key, offer): (RetainedKey, QueueOffer),
+        is_shared: bool,
+        is_live: bool,
+        order: ArrivalOrder<'_>,
+    ) -> bool {
+        let is_overtaken = match self.get(key) {
+            Some(latest) => order.is_overtaken_by(offer, latest),
+            None => is_shared && !is_live && order.has_newer_record(key, offer),
+        };
+        if is_shared && !is_overtaken {
+            self.note(key, offer, order);
+        }
+        is_overtaken
+    }
+
     /// Records a message that is sent with its retain flag.
-    pub(super) fn note(&mut self, key: RetainedKey, offer: QueueOffer, order: ArrivalOrder<'_>) {
+    fn note(&mut self, key: RetainedKey, offer: QueueOffer, order: ArrivalOrder<'_>) {
         order.note_despite_clock(key, offer);
         // A queue offers its older messages again after a lost connection.
         if self
@@ -76,7 +102,8 @@ impl RetainedOffers {
 // === impl QueueOffer ===
 
 impl QueueOffer {
-    pub(super) fn new(queue: &BindingKey, stored: &StoredMessage) -> Self {
+    /// The offer of `stored` by `queue`.
+    pub fn new(queue: &BindingKey, stored: &StoredMessage) -> Self {
         Self {
             queue: foldhash::quality::FixedState::default().hash_one(queue),
             id: stored.cause.map_or(stored.id, |cause| cause.id),
@@ -89,12 +116,12 @@ impl QueueOffer {
 
 impl ArrivalOrder<'_> {
     /// Whether `latest` is a newer message of another queue. A queue keeps its own messages in order.
-    pub(super) fn is_overtaken_by(self, offer: QueueOffer, latest: QueueOffer) -> bool {
+    fn is_overtaken_by(self, offer: QueueOffer, latest: QueueOffer) -> bool {
         offer.queue != latest.queue && self.is_before(offer, latest)
     }
 
     /// Whether the records have a newer message of the topic.
-    pub(super) fn has_newer_record(self, key: RetainedKey, offer: QueueOffer) -> bool {
+    fn has_newer_record(self, key: RetainedKey, offer: QueueOffer) -> bool {
         [key, second_key(key)].into_iter().any(|key| {
             // A record does not say in which period of the clock it was made, so take its earliest meaning.
             let spans = self
