@@ -4,6 +4,7 @@ use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use bridge_config::file::{ReadFileError, secret_in};
 use bridge_net::keys::{FileContents, Reloading};
 use data_encoding::HEXLOWER;
 use ring::digest::{Context, SHA256, digest};
@@ -140,10 +141,11 @@ impl TokenOrigin {
             Self::Text(token) => return Ok(token.clone()),
             Self::File(path) => path,
         };
-        let text = std::str::from_utf8(files.of(path)?);
-        let text = text.map_err(|_| FileError::Token(InvalidToken::Character))?;
-        let text = text.strip_suffix('\n').unwrap_or(text);
-        let text = text.strip_suffix('\r').unwrap_or(text);
+        let text = match secret_in(files.of(path)?) {
+            Ok(text) => text,
+            Err(ReadFileError::Empty) => "",
+            Err(_) => return Err(FileError::Token(InvalidToken::Character)),
+        };
         Token::parse(text).map_err(FileError::Token)
     }
 }

@@ -84,7 +84,7 @@ pub fn read_argument(path: &Path, limit: u64) -> Result<Vec<u8>, ReadFileError> 
     within(timeout, path, move |path| read_blocking(path, limit, true))?
 }
 
-/// The secret in the content of a file, without the newline that an editor adds at the end.
+/// The secret in the content of a file, without the line ends and the empty lines that an editor adds.
 ///
 /// # Errors
 /// The content is empty, or is not UTF-8.
@@ -92,8 +92,13 @@ pub fn secret_in(content: &[u8]) -> Result<&str, ReadFileError> {
     let text = std::str::from_utf8(content).map_err(|_| ReadFileError::NotUtf8)?;
     // Some editors on Windows begin a file with a byte order mark.
     let text = text.strip_prefix('\u{FEFF}').unwrap_or(text);
-    let text = text.strip_suffix('\n').unwrap_or(text);
-    let text = text.strip_suffix('\r').unwrap_or(text);
+    // A space in the line of the secret may be a part of it.
+    let end = text.trim_end().len();
+    let spaces = text.get(end..).and_then(|rest| rest.find(['\r', '\n']));
+    let text = text
+        .get(..spaces.map_or(text.len(), |it| end + it))
+        .unwrap_or(text);
+    let text = text.trim_start_matches(['\r', '\n']);
     (!text.is_empty())
         .then_some(text)
         .ok_or(ReadFileError::Empty)
@@ -152,6 +157,15 @@ fn read_blocking(path: &Path, limit: u64, may_be_pipe: bool) -> Result<Vec<u8>, 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_secret_is_read_as_editors_save_it() {
+        for content in ["a b", "a b\n", "\u{feff}a b\r\n\r\n", "\na b\n \n"] {
+            assert_eq!(secret_in(content.as_bytes()).unwrap(), "a b", "{content:?}");
+        }
+        assert_eq!(secret_in(b" a \n\n").unwrap(), " a ");
+        assert!(matches!(secret_in(b"\r\n\n"), Err(ReadFileError::Empty)));
+    }
 
     #[test]
     fn a_file_system_that_hangs_costs_one_thread_until_it_answers_again() {

@@ -276,6 +276,7 @@ fn publish(value: &mut Value) {
         schema.insert(minimum.to_owned(), json!(1));
     }
     schema.remove("x-never-sent");
+    schema.remove("x-tab");
     if schema.remove("x-single").is_some() {
         other = schema.get("items").cloned();
     }

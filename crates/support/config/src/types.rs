@@ -209,6 +209,11 @@ pub fn never_sent(schema: &mut Schema) {
     schema.insert("x-never-sent".to_owned(), json!(true));
 }
 
+/// For a separator, which may be a tab.
+pub fn may_be_tab(schema: &mut Schema) {
+    schema.insert("x-tab".to_owned(), json!(true));
+}
+
 /// For a list whose only item needs no brackets.
 pub fn one_or_list(schema: &mut Schema) {
     schema.insert("x-single".to_owned(), json!(true));

@@ -16,6 +16,9 @@ use crate::report::source::SourceFile;
 /// The largest number of nodes, with all aliases replaced.
 const MAX_NODES: usize = 100_000;
 
+/// The most bytes of all keys and values, with all aliases replaced.
+const MAX_TEXT_BYTES: usize = 4 << 20;
+
 /// The deepest nesting, with all aliases replaced. The limit of the parser does not count aliases.
 const MAX_HEIGHT: usize = 300;
 
@@ -73,6 +76,18 @@ impl Value {
 }
 
 impl Node {
+    /// The bytes of all its keys and values.
+    fn text_bytes(&self) -> usize {
+        match &self.value {
+            Value::Scalar { text, .. } => text.len(),
+            Value::List(items) => items.iter().map(Self::text_bytes).sum(),
+            Value::Map(entries) => entries
+                .iter()
+                .map(|it| it.key.len() + it.node.text_bytes())
+                .sum(),
+        }
+    }
+
     /// The same tree, with each merge key (`<<`) replaced by the entries that it adds.
     pub(crate) fn merged(self) -> Self {
         let value = match self.value {
@@ -156,6 +171,7 @@ fn read(source: &SourceFile) -> Result<Node, Located> {
         length: source.text().len(),
         anchors: HashMap::new(),
         nodes: 0,
+        copied_bytes: 0,
     };
     let mut root = None;
     while let Some((event, span)) = events.next()? {
@@ -182,6 +198,8 @@ struct Events<'a> {
     length: usize,
     anchors: HashMap<usize, Node>,
     nodes: usize,
+    /// The bytes that anchors and aliases have added to those of the file.
+    copied_bytes: usize,
 }
 
 impl<'a> Events<'a> {
@@ -224,7 +242,7 @@ impl<'a> Events<'a> {
                     .get(anchor_id)
                     .ok_or_else(|| (span.clone(), ParseError::AliasOfItself))?
                     .clone();
-                self.count(node.size, &span)?;
+                self.count_copy(&node, &span)?;
                 return Ok(node);
             }
             Event::SequenceStart { anchor_id, .. } => {
@@ -262,7 +280,7 @@ impl<'a> Events<'a> {
             return Err((node.span, ParseError::TooManyNodes));
         }
         if anchor != 0 {
-            self.count(size, &node.span)?;
+            self.count_copy(&node, &node.span)?;
             self.anchors.insert(anchor, node.clone());
         }
         Ok(node)
@@ -294,6 +312,14 @@ impl<'a> Events<'a> {
             )
         };
         self.next()?.ok_or_else(end)
+    }
+
+    fn count_copy(&mut self, node: &Node, span: &Range<usize>) -> Result<(), Located> {
+        self.copied_bytes += node.text_bytes();
+        if self.length + self.copied_bytes > MAX_TEXT_BYTES {
+            return Err((span.clone(), ParseError::TooManyNodes));
+        }
+        self.count(node.size, span)
     }
 
     fn count(&mut self, more: usize, span: &Range<usize>) -> Result<(), Located> {

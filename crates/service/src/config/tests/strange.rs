@@ -19,6 +19,51 @@ fn nested_aliases_respect_the_depth_limit() {
     assert!(said.contains("expand to too much data"), "{said}");
 }
 
+/// Field case 292.
+#[test]
+fn i34_aliases_of_one_long_text_respect_the_limit_in_bytes() {
+    let (long, aliases) = ("x".repeat(50_000), "*a,".repeat(15_000));
+    let (config, report) = validate(&format!("x-a: &a {long}\nx-b: [{aliases}]\n"));
+    assert!(config.is_none());
+    let said = report.render(ColorMode::Plain);
+    assert!(said.contains("4 MiB"), "{said:.500}");
+}
+
+/// Field cases 288 and 290.
+#[test]
+fn what_people_type_is_read_or_named() {
+    let file = sample("minimal.yaml");
+    let with = |from: &str, to: &str| {
+        assert!(file.contains(from), "{from}");
+        validate(&file.replacen(from, to, 1))
+            .1
+            .render(ColorMode::Plain)
+    };
+    for (from, to, words) in [
+        ("topics: [", "topics: [“a/+/b”, ", "typographic quote"),
+        ("topics: [", "topics: [a/+/b\u{a0}, ", "invisible character"),
+        (
+            "client_id:",
+            "password: ‘hunter2’, client_id:",
+            "typographic quote",
+        ),
+        (
+            "    bindings:",
+            "    steps: [filter: '.t > 1,5']\n    bindings:",
+            "decimal point",
+        ),
+        (
+            "    bindings:",
+            "    password: #hunter2\n    bindings:",
+            "password",
+        ),
+    ] {
+        let said = with(from, to);
+        assert!(said.contains(words) && !said.contains("hunter2"), "{said}");
+    }
+    good(&file.replacen("client_id:", "restore_retained: False, client_id:", 1));
+}
+
 #[test]
 #[ignore = "long suite: it measures a time"]
 fn a_large_file_of_mistakes_is_refused_quickly() {

@@ -13,6 +13,9 @@ use crate::suggest::{did_you_mean, listed};
 use crate::types::{FilePath, SecretFile};
 use crate::yaml::Value;
 
+const TYPOGRAPHIC_QUOTES: [char; 8] = ['“', '”', '„', '‘', '’', '‚', '«', '»'];
+const ZERO_WIDTH: [char; 3] = ['\u{200b}', '\u{2060}', '\u{feff}'];
+
 /// A value of the file with its variables replaced.
 struct ScalarText {
     value: String,
@@ -91,6 +94,7 @@ impl Cursor<'_> {
             state.secrets.push(self.node?.span.clone());
         }
         let text = self.text()?;
+        self.expect_typed(&text)?;
         if keyword(schema, "format") == "expression" {
             // YAML reads `true` and `.5` as other values, but they are expressions too.
             return match text.class {
@@ -99,14 +103,14 @@ impl Cursor<'_> {
             };
         }
         if !is_secret {
-            self.expect_one_line(&text)?;
+            self.expect_one_line(&text, keyword(schema, "x-tab") == true)?;
         }
         if let Some(unit) = Unit::of(schema) {
             return self.quantity(&text, unit, schema);
         }
         match keyword(schema, "type").as_str() {
             _ if schema.get("enum").is_some() => self.word(&text, schema),
-            Some("boolean") => match text.value.parse::<bool>() {
+            Some("boolean") => match text.value.to_ascii_lowercase().parse::<bool>() {
                 Ok(flag) if text.is_literal() => Some(flag.into()),
                 _ => self.wrong_type(
                     "true or false",
@@ -151,12 +155,36 @@ impl Cursor<'_> {
         })
     }
 
+    /// Reports what a word processor or a web page has put around a value. YAML takes it for a part of that value.
+    fn expect_typed(&self, text: &ScalarText) -> Option<()> {
+        if text.is_quoted || text.has_variable {
+            return Some(());
+        }
+        if text.value.starts_with(TYPOGRAPHIC_QUOTES) {
+            return self.reject(
+                "this value begins with a typographic quote, which is no quote in YAML",
+                "write \" or ' in its place; if it is a part of the value, put the value in such quotes",
+            );
+        }
+        let is_invisible = |it: char| it.is_whitespace() || ZERO_WIDTH.contains(&it);
+        if text.value.starts_with(is_invisible) || text.value.ends_with(is_invisible) {
+            return self.reject(
+                "this value begins or ends with an invisible character, such as a no-break space",
+                "remove it; if it is a part of the value, put the value in quotes",
+            );
+        }
+        Some(())
+    }
+
     /// Reports a text of several lines, because a quote is probably missing, and control
     /// characters, because a broker may close the connection for them (MQTT 5 §1.5.4).
-    fn expect_one_line(&self, text: &ScalarText) -> Option<()> {
+    fn expect_one_line(&self, text: &ScalarText, may_be_tab: bool) -> Option<()> {
         if self.in_file().trim_end().contains('\n') {
             let remedy = "write it on one line; a quote may be missing at its end";
             return self.reject("this text continues on the next line", remedy);
+        }
+        if may_be_tab && text.value == "\t" {
+            return Some(());
         }
         match text.value.chars().find(|c| c.is_control()) {
             Some(control) => self.reject(

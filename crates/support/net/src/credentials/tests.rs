@@ -84,7 +84,7 @@ async fn a_newline_at_its_end_and_a_byte_order_mark_are_not_a_part_of_a_password
         ("secret", "secret"),
         ("secret\n", "secret"),
         ("\u{FEFF}secret\r\n", "secret"),
-        ("sec ret \n\n", "sec ret \n"),
+        ("sec ret \n\n", "sec ret "),
         ("@:/%#ä", "@:/%#ä"),
     ] {
         fs::write(&path, written).unwrap();
