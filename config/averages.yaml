@@ -12,7 +12,7 @@ routes:
     from: { session: plant, topics: ["sensors/+"], retained_replays: skip }
     steps:
       - time: .time
-      - aggregate: { every: 15m, value: .value, duplicates: drop }
+      - aggregate: { every: 15m, value: .value }
       - transform: '{start, revision, mean, min, max}'    # of two results for one window, the higher revision is right
     bindings:
       cloud: { session: cloud, topic: "plants/7/{topic}/15m" }

@@ -12,9 +12,7 @@ routes:
   commands:
     from: { session: cloud, topics: ["commands/#"] }
     steps:
-      # The sender writes a deadline into each command, in seconds since 1970.
-      - filter: '$received < (.valid_until | tonumber)'
+      # The sender writes this time into each command: since 1970, or as in RFC 3339.
+      - deadline: .valid_until
     bindings:
-      plant:
-        session: plant
-        queue: { max_age: 5s }          # for the wait in the bridge, if the plant's broker is down
+      plant: { session: plant }

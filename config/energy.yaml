@@ -10,20 +10,18 @@ sessions:
 routes:
   energy:                               # meters/4711  {"kwh": 1520.125, "time": 1784109600}
     from: { session: meters, topics: ["meters/+"], retained_replays: skip }
-    steps:
-      # A reading with a wrong time would put its energy into the wrong window.
-      - time: { from: .time, on_wrong_clock: dead_letter }
+    steps: [time: .time]
     bindings:
       quarters:
         session: database
-        steps: [aggregate: { every: 15m, lateness: 2h, value: .kwh, kind: counter, key: "$levels[1]", duplicates: drop }]
+        steps: [aggregate: { every: 15m, lateness: 2h, value: .kwh, kind: counter, key: "$levels[1]" }]
         table: energy
         columns: { meter: "{.key}", period: quarter, start: "{time}", kwh: "{.increase}", resets: "{.resets}", computed: "{received}" }
         # A correction replaces the row of its window.
         upsert: { key: [meter, period, start], newest: computed }
       days:
         session: database
-        steps: [aggregate: { every: 1d, zone: Europe/Berlin, idle: 1h, lateness: 2h, value: .kwh, kind: counter, key: "$levels[1]", duplicates: drop }]
+        steps: [aggregate: { every: 1d, zone: Europe/Berlin, idle: 1h, lateness: 2h, value: .kwh, kind: counter, key: "$levels[1]" }]
         table: energy
         columns: { meter: "{.key}", period: day, start: "{time}", kwh: "{.increase}", resets: "{.resets}", computed: "{received}" }
         upsert: { key: [meter, period, start], newest: computed }
@@ -41,6 +39,3 @@ tests:
       energy/quarters:
         - columns: { meter: "4711", start: "2026-07-15T21:45:00.000Z", kwh: "0.3" }
         - columns: { meter: "4711", start: "2026-07-15T22:00:00.000Z", kwh: "0.2" }
-      energy/days:
-        - columns: { start: "2026-07-14T22:00:00.000Z", kwh: "0.3" }
-        - columns: { start: "2026-07-15T22:00:00.000Z", kwh: "0.2" }

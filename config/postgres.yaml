@@ -19,21 +19,22 @@ sessions:
     # reconnect: { min: 1s, max: 1m }
 
 routes:
-  readings:                             # sensors/boiler  {"value": 21.5, "time": 1700000000123}
+  readings:                             # sensors/boiler  {"value": 21.5, "time": SECONDS_SINCE_1970}
     from: { session: plant, topics: ["sensors/+"], retained_replays: skip }
+    # The time is a part of the key, so a reading with a wrong time gets no row.
+    steps: [time: { from: .time, on_wrong_clock: dead_letter }]
     bindings:
       to-database:
         session: database
         table: readings
         columns:
-          id: "{id}"
           sensor: "{topic[1]}"
+          measured: "{time}"
           value: "{.value}"
-          measured: "{.time|unix_time('ms')}"
           received: "{received}"
-          unit: "{header[unit]}"
           payload: "{payload}"
-        # id_column: id
-        # upsert: { key: [sensor], newest: measured }     # in place of id_column, for a table whose key is the sensor
+        # A repeated reading adds no row. With `key: [sensor]`, the table keeps only the latest one.
+        upsert: { key: [sensor, measured], newest: measured }
+        # id_column: id                 # in place of upsert, for messages with an identifier
         # order_by: "{topic}"
         # batch: { max_messages: 1000, max_bytes: 512 KiB, linger: 100ms }

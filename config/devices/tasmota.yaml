@@ -11,7 +11,7 @@ routes:
     from: { session: devices, topics: ["tele/+/SENSOR", "tele/+/STATE"] }
     steps:
       - decode: lenient_json                            # some sensors print nan
-      - time: { from: '.Time // $received', zone: Europe/Berlin }      # write the zone that is set in the device
+      - time: { from: '.Time // $received', zone: "+01:00" }      # a device has this offset all year, until you set its `Timezone`
       - transform: 'walk(if IN(true, "ON") then 1 elif IN(false, "OFF") then 0 end)'
       - filter: 'any(.. | numbers; true)'
       - split: 'paths(numbers) as $p | {device: $levels[1], name: ($p | join("_")), value: getpath($p)}'
@@ -30,7 +30,7 @@ tests:
     start: 2026-07-15T10:00:01Z
     messages:
       - topic: tele/plug/SENSOR
-        payload: '{"Time":"2026-07-15T12:00:00","ENERGY":{"Power":45,"Factor":nan},"DS18B20":{"Id":"01144A0CB2AA","Temperature":-3.5},"TempUnit":"C"}'
+        payload: '{"Time":"2026-07-15T12:00:00+02:00","ENERGY":{"Power":45,"Factor":nan},"DS18B20":{"Id":"01144A0CB2AA","Temperature":-3.5},"TempUnit":"C"}'
     expect:
       readings/history:
         - 'tasmota,device=plug ENERGY_Power=45 1784109600000000000'

@@ -90,15 +90,16 @@ pub use sink::{
     LinkState, LocalRefusal, OrderBy, Outgoing, Publication, SaveInterval, Sink, Unanswered,
 };
 pub use source::{
-    Delivery, DiscardReason, DiscardedMessage, FlowControl, MarkOwnedError, RetainedSource, Source,
-    SourceConnection, SourceState, SourceWindow, Subscription, UnsettledMessages,
+    Delivery, DiscardReason, DiscardedMessage, FlowControl, MarkOwnedError, RefusedRequests,
+    RetainedSource, Source, SourceConnection, SourceState, SourceWindow, Subscription,
+    UnsettledMessages,
 };
 pub use state::document::{Document, DocumentFault, Stored};
 pub use state::{MemoryState, StateStore};
 pub use step::{
-    DeviceFault, Durability, DurableState, InvalidStep, MAX_PART_BYTES, MAX_PARTS, Payload,
-    RaisedAlarm, Remembered, ResultBasis, Step, StepArrivalKind, StepError, StepId, StepInput,
-    StepOutput, StepState, work_budget,
+    DeviceFault, Durability, DurableState, InvalidStep, MAX_PART_BYTES, MAX_PARTS, OutputFormat,
+    Payload, RaisedAlarm, Remembered, ResultBasis, Step, StepArrivalKind, StepError, StepId,
+    StepInput, StepOutput, StepState, work_budget,
 };
 pub use store::selector::DeadLetterSelector;
 pub use store::{

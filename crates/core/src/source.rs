@@ -133,6 +133,22 @@ pub trait SourceConnection: Send + Sync {
     fn refused(&self) -> Vec<(TopicFilter, String)> {
         Vec::new()
     }
+
+    /// For a source that is a server: the requests of clients that it has refused, if there are any.
+    fn refused_requests(&self) -> Option<RefusedRequests> {
+        None
+    }
+}
+
+/// The requests that a source has refused since its start.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RefusedRequests {
+    /// How many there are.
+    pub count: u64,
+    /// Where the client has sent the latest one. The client has chosen this text.
+    pub path: String,
+    /// Why it was refused.
+    pub reason: String,
 }
 
 impl SourceConnection for () {}

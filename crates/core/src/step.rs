@@ -11,7 +11,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use crate::{ArrivalTime, EventTime, MessageId, Timestamp, Topic, UserProperties};
+use crate::{
+    ArrivalTime, EventTime, Message, MessageId, PayloadFormat, Timestamp, Topic, UserProperties,
+};
 
 /// The most bytes of the text of a [`StepError`].
 const MAX_ERROR_BYTES: usize = 500;
@@ -208,6 +210,22 @@ pub struct Payload {
     parsed: Rc<OnceCell<Rc<dyn Any>>>,
     /// The reading's own time. Payloads that a step makes of this one inherit it.
     pub time: Option<EventTime>,
+    /// The reading has stated a time that cannot be right, and the file does not let its arrival stand in. No window
+    /// takes it. Payloads that a step makes of this one inherit that.
+    pub has_wrong_time: bool,
+    /// The message expires at this time. Payloads that a step makes of this one inherit it.
+    pub deadline: Option<EventTime>,
+    /// The format of the bytes, if a step has written them.
+    pub format: Option<OutputFormat>,
+}
+
+/// The format of a payload that a step has written. It corrects the content type of the message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum OutputFormat {
+    /// JSON.
+    Json,
+    /// Any other format, so the message loses its content type.
+    Other,
 }
 
 /// What one step of the configuration remembers, by key.
@@ -397,15 +415,58 @@ impl Payload {
             bytes: bytes.into(),
             parsed: Rc::default(),
             time: None,
+            has_wrong_time: false,
+            deadline: None,
+            format: None,
         }
     }
 
     /// A payload that was written from `value`, so that the next step need not parse it.
     pub fn with_parsed<T: 'static>(bytes: impl Into<Bytes>, value: T) -> Self {
         Self {
-            bytes: bytes.into(),
             parsed: Rc::new(OnceCell::from(Rc::new(value) as Rc<dyn Any>)),
-            time: None,
+            ..Self::new(bytes)
+        }
+    }
+
+    /// The same payload, which a step has written in this format.
+    #[must_use]
+    pub const fn in_format(mut self, format: OutputFormat) -> Self {
+        self.format = Some(format);
+        self
+    }
+
+    /// Takes over what the earlier steps have found out about `input`, of which a step has made this payload.
+    pub fn inherit(&mut self, input: &Self) {
+        self.time = self.time.or(input.time);
+        self.has_wrong_time |= input.has_wrong_time;
+        self.deadline = self.deadline.or(input.deadline);
+        self.format = self.format.or(input.format);
+    }
+
+    /// Makes this the payload of a message that has arrived at `received`, and corrects the properties that
+    /// describe it.
+    pub fn write_to(&self, message: &mut Message, received: Timestamp) {
+        message.payload = self.bytes.clone();
+        let properties = &mut message.properties;
+        match (self.format, &mut properties.content_type) {
+            (Some(OutputFormat::Json), Some(name)) if !is_json_type(name) => {
+                "application/json".clone_into(name);
+            }
+            (Some(OutputFormat::Other), name) => *name = None,
+            _ => {}
+        }
+        // A broker may refuse a payload that is not what its format says (MQTT 5 §3.3.2.3.2).
+        if properties.payload_format == Some(PayloadFormat::Utf8)
+            && str::from_utf8(&self.bytes).is_err()
+        {
+            properties.payload_format = None;
+        }
+        if let Some(deadline) = self.deadline {
+            // An expiry has whole seconds, and must not end after the deadline.
+            let left = u32::try_from(deadline.since(received.into()).as_secs()).unwrap_or(u32::MAX);
+            let earlier = properties.message_expiry.unwrap_or(u32::MAX);
+            properties.message_expiry = Some(left.min(earlier));
         }
     }
 
@@ -436,6 +497,15 @@ impl Payload {
         self.parsed.get_or_init(|| value.clone());
         Ok(value)
     }
+}
+
+/// Whether a content type names JSON in UTF-8, as `application/json` and `application/geo+json` do.
+fn is_json_type(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    let (media_type, parameters) = name.split_once(';').unwrap_or((&name, ""));
+    let media_type = media_type.trim();
+    (media_type == "application/json" || media_type.ends_with("+json"))
+        && (!parameters.contains("charset") || parameters.contains("utf-8"))
 }
 
 impl fmt::Debug for Payload {

@@ -14,6 +14,7 @@ use bytes::Bytes;
 use self::filter::TemplateFilter;
 pub use self::parse::{InvalidTemplate, TemplateProblem};
 pub use self::shape::TopicShape;
+use crate::escape::{is_unfit_for_mqtt, push_percent_encoded};
 use crate::{
     InvalidTopic, JsonPath, MessageId, Name, NotJson, StoredMessage, Timestamp, Topic, TopicFilter,
 };
@@ -51,6 +52,8 @@ use crate::{
 pub struct Template {
     text: String,
     parts: Vec<TemplatePart>,
+    /// See [`Template::into_path`].
+    is_path: bool,
 }
 
 /// A piece of a template.
@@ -180,6 +183,7 @@ impl Template {
         Self {
             text: escape_braces(text),
             parts: vec![TemplatePart::Literal(text.to_owned())],
+            is_path: false,
         }
     }
 
@@ -196,6 +200,14 @@ impl Template {
             levels => format!("{{topic[{levels}..]}}"),
         };
         Self::parse_topic(&(escape_braces(prefix) + &rest))
+    }
+
+    /// The same template for the path of a request or a file. Its [topic](Self::render_topic) is percent-encoded as far
+    /// as needed, so a value may have any characters. A `/` in a header or in the payload begins no new level.
+    #[must_use]
+    pub const fn into_path(mut self) -> Self {
+        self.is_path = true;
+        self
     }
 
     /// The template as it was written.
@@ -284,6 +296,7 @@ impl Template {
         Self {
             text: mask.to_owned(),
             parts: parts.collect(),
+            is_path: self.is_path,
         }
     }
 
@@ -293,6 +306,9 @@ impl Template {
     ///
     /// A placeholder has no value, or the result is not a valid topic.
     pub fn render_topic(&self, context: &TemplateContext<'_>) -> Result<Topic, RenderError> {
+        if self.is_path {
+            return Ok(Topic::parse(&self.join_path(context)?)?);
+        }
         if let Some((TemplateField::Levels { from: 0, to: None }, [])) = self.only_placeholder() {
             return Ok(context.topic.clone());
         }
@@ -346,11 +362,35 @@ impl Template {
                     let text = text.unwrap_or_default();
                     if target != RenderTarget::Parameter
                         && field.reads_payload()
-                        && text.contains(crate::escape::is_unfit_for_mqtt)
+                        && text.contains(is_unfit_for_mqtt)
                     {
                         return Err(RenderError::ControlCharacter);
                     }
                     out.push_str(&text);
+                }
+            }
+        }
+        Ok(out)
+    }
+
+    fn join_path(&self, context: &TemplateContext<'_>) -> Result<String, RenderError> {
+        let mut out = String::with_capacity(self.text.len() + context.topic.as_str().len());
+        for part in &self.parts {
+            let (text, has_levels) = match part {
+                TemplatePart::Literal(text) => (text.into(), true),
+                TemplatePart::Placeholder(field, filters) => (
+                    field
+                        .filtered(filters, context)?
+                        .ok_or(RenderError::MissingValue)?,
+                    !field.reads_message() || filters.iter().any(|it| it.literal().contains('/')),
+                ),
+            };
+            for c in text.chars() {
+                if matches!(c, '%' | '+' | '#') || (c == '/' && !has_levels) || is_unfit_for_mqtt(c)
+                {
+                    push_percent_encoded(&mut out, c);
+                } else {
+                    out.push(c);
                 }
             }
         }

@@ -287,6 +287,9 @@ impl StatusReader {
         }
         symptoms.extend(retired::check(&topology, &service, &mut status));
         symptoms.extend(topology.unrouted.symptoms());
+        for (session, (source, _)) in &topology.sources {
+            symptoms.extend(diagnosis::refused_requests(session, &**source));
+        }
         symptoms.extend(restore::unrecognised_replays(&topology));
         symptoms.extend(restore::overflowed_fetches(&topology));
         symptoms.extend(topology.pairs.iter().filter_map(|pair| pair.symptom()));

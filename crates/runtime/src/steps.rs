@@ -18,8 +18,8 @@ use std::time::Duration;
 use bridge_core::secrets::quote;
 use bridge_core::{
     ArrivalTime, DeviceFault, Durability, DurableState as _, EventTime, MAX_PART_BYTES, MAX_PARTS,
-    MessageId, MessageStage, Name, OriginalRef, Payload, PayloadFormat, Step, StepArrivalKind,
-    StepError, StepId, StepInput, StepOutput, StoredMessage, Timestamp, Topic, work_budget,
+    MessageId, MessageStage, Name, OriginalRef, Payload, Step, StepArrivalKind, StepError, StepId,
+    StepInput, StepOutput, StoredMessage, Timestamp, Topic, work_budget,
 };
 use bridge_trail::{DropPolicy, MessageOutcome};
 use tracing::error;
@@ -197,7 +197,7 @@ impl StepRun {
                 }
                 StepOutput::Replace(mut new) => {
                     for part in &mut new {
-                        part.time = part.time.or(payload.time);
+                        part.inherit(payload);
                     }
                     let added = (new.len() as u64).checked_sub(1);
                     counts.added += added.ok_or_else(|| StepError::new("there is no output"))?;
@@ -246,11 +246,7 @@ impl StepRun {
                 };
                 renew_idempotency_key(&mut stored);
             }
-            let (message, bytes) = (&mut stored.message, payload.bytes());
-            message.payload = bytes.clone();
-            // A broker may refuse a payload that is not what its format says (MQTT 5 §3.3.2.3.2).
-            (message.properties.payload_format)
-                .take_if(|it| *it == PayloadFormat::Utf8 && str::from_utf8(bytes).is_err());
+            payload.write_to(&mut stored.message, stored.received);
             Arc::new(stored)
         };
         self.payloads.iter().enumerate().map(message).collect()
@@ -644,6 +640,22 @@ impl<'a> StepPass<'a> {
         }
         Some(run)
     }
+}
+
+/// [`Step::outputs_arrival`] for a message that has passed its steps.
+pub(crate) fn outputs_arrival(step: &dyn Step, stored: &StoredMessage) -> bool {
+    let mut payload = Payload::new(stored.message.payload.clone());
+    payload.time = stored.own_time();
+    step.outputs_arrival(&StepInput {
+        topic: &stored.message.topic,
+        headers: &stored.message.properties.user_properties,
+        received: stored.received.into(),
+        arrival: StepArrivalKind::First,
+        payload: &payload,
+        is_revision: false,
+        is_retained: stored.message.retain,
+        work_left: &Cell::new(0),
+    })
 }
 
 /// Names a reading, so that it is recognised when it comes again. Headers may differ then, and a broker reuses

@@ -75,6 +75,7 @@ impl Registry {
             .with_step("decode", bridge_steps::Decode::new)
             .with_step("validate", bridge_steps::Validate::new)
             .with_step("time", bridge_steps::OwnTime::new)
+            .with_step("deadline", bridge_steps::Deadline::new)
             .with_step("aggregate", bridge_steps::Aggregate::new)
             .with_step("alarm", bridge_steps::Alarm::new)
             .with_step("influx_line", bridge_steps::InfluxLine::new)

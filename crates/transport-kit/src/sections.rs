@@ -270,7 +270,10 @@ impl<T: Transport> TransportProvider for T {
         }
         self.add_defaults(&mut envelope, route);
         let text = fields.get(target).and_then(Value::as_str);
-        let topic = route.topic(&section.at(target), text.unwrap_or_default())?;
+        let mut topic = route.topic(&section.at(target), text.unwrap_or_default())?;
+        if self.target_is_path() {
+            topic = topic.into_path();
+        }
         let has_one_topic = matches!(route.filters, [only] if Topic::parse(only.pattern()).is_ok());
         envelope.fixed_address =
             topic.is_fixed_except_for_time() || (has_one_topic && !topic.reads_message());

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use bridge_core::{
     BoxFuture, Clock, Delivery, FlowControl, MarkOwnedError, Outage, ReadLimit, ReconnectOutcome,
-    Source, SourceConnection, SourceState, StateStore, TopicFilter, UnsettledMessages,
+    RefusedRequests, Source, SourceConnection, SourceState, StateStore, TopicFilter,
+    UnsettledMessages,
 };
 use tokio::sync::Notify;
 use tokio::time::timeout;
@@ -202,6 +203,10 @@ impl SourceConnection for ReceiverSource {
 
     fn reconnect_now(&self) -> ReconnectOutcome {
         self.delay.skip()
+    }
+
+    fn refused_requests(&self) -> Option<RefusedRequests> {
+        self.inbox.state().refused_requests.clone()
     }
 
     fn refused(&self) -> crate::RefusedFilters {

@@ -48,6 +48,8 @@ pub struct SessionStats {
     /// Messages that were larger than the session accepts, from a broker that does not know the
     /// limit (MQTT 3.1.1); acknowledged and lost.
     pub too_large: u64,
+    /// Requests of clients that the source has refused.
+    pub refused_requests: u64,
     /// Unexpected packets, and packets with an invalid part; ignored.
     pub odd_packets: u64,
     /// Messages published without their properties, because MQTT 3.1.1 has none.

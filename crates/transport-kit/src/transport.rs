@@ -53,6 +53,12 @@ pub trait Transport: Send + Sync + fmt::Debug + 'static {
         false
     }
 
+    /// Whether the [target](Description::target) is the path of a request or a file. Then it may have any characters,
+    /// and the topic of an outgoing message is percent-encoded: see [`Template::into_path`](bridge_core::Template::into_path).
+    fn target_is_path(&self) -> bool {
+        false
+    }
+
     /// Adds the headers and parameters that a binding has unless the file says otherwise.
     fn add_defaults(&self, envelope: &mut Envelope, route: &RouteContext<'_>) {
         let _ = (envelope, route);

@@ -116,6 +116,7 @@ macro_rules! counters {
 
             pub(crate) fn snapshot(&self) -> SessionStats {
                 SessionStats {
+                    refused_requests: 0,
                     connected: self.open_connections.load(Ordering::Relaxed) > 0,
                     bytes: Some(SessionBytes {
                         sent: self.sent_bytes.get(),

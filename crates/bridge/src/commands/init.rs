@@ -74,6 +74,14 @@ pub(super) struct InitArgs {
     /// gets a unique one by default
     #[arg(long, value_name = "LEVELS")]
     prefix: Option<TopicPrefix>,
+    /// The time zone for a recipe that has one, such as Europe/Berlin
+    #[arg(
+        long,
+        value_name = "ZONE",
+        requires = "recipe",
+        allow_hyphen_values = true
+    )]
+    zone: Option<String>,
     /// The user name at the destination
     #[arg(long, alias = "user", value_name = "NAME")]
     username: Option<String>,
@@ -115,6 +123,7 @@ impl InitArgs {
                 ca_file: self.ca_file.clone(),
             },
             prefix: self.prefix.as_ref(),
+            zone: self.zone.as_deref(),
         };
         Ok(match self.recipe_text() {
             Some(recipe) => from_recipe(recipe, &settings)?,

@@ -200,6 +200,33 @@ fn recipe_names() -> Vec<String> {
     names.split(", ").map(str::to_owned).collect()
 }
 
+#[cfg(feature = "full")]
+#[test]
+fn i43_init_asks_for_the_zone_of_a_recipe_that_needs_one() {
+    for (args, expected) in [
+        ("energy", "add --zone"),
+        ("energy --zone Mars/Olympus", "no such time zone"),
+        ("minimal --zone UTC", "leave out --zone"),
+        ("energy --zone Asia/Tokyo", r#"zone: "Asia/Tokyo","#),
+        ("tasmota", r#"zone: "+01:00""#),
+        ("tasmota --zone -05:00", r#"zone: "-05:00""#),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        let words: Vec<_> = ["init", "--recipe"]
+            .into_iter()
+            .chain(args.split(' '))
+            .collect();
+        let output = bridge(folder.path(), &words);
+        let text = if output.status.success() {
+            assert!(bridge(folder.path(), &["check"]).status.success(), "{args}");
+            read(folder.path(), "bridge.yaml")
+        } else {
+            said(&output)
+        };
+        assert!(text.contains(expected), "{args}: {text}");
+    }
+}
+
 #[cfg(all(feature = "full", feature = "kafka"))]
 #[test]
 fn i43_no_two_results_of_init_share_an_id_a_token_or_a_status_topic() {
@@ -212,6 +239,8 @@ fn i43_no_two_results_of_init_share_an_id_a_token_or_a_status_topic() {
             let mut words = vec!["init", args[0], args[1]];
             if args[1] == "metered-cloud" {
                 words.extend(["--prefix", "sites/north"]);
+            } else if args[1] == "energy" {
+                words.extend(["--zone", "Asia/Tokyo"]);
             }
             let output = bridge(folder.path(), &words);
             assert!(output.status.success(), "{}", said(&output));

@@ -52,10 +52,10 @@ fn checked(filter: &str, steps: &str) -> String {
 #[test]
 fn check_advises_to_drop_the_duplicates_of_a_broker_on_the_same_machine() {
     let advises = |steps| checked("a/#", steps).contains("`duplicates: drop`");
-    assert!(advises("time: .t, alarm: { raise: .hot }"));
-    assert!(!advises(
-        "time: .t, alarm: { raise: .hot, duplicates: drop }"
+    assert!(advises(
+        "time: .t, alarm: { raise: .hot, duplicates: count }"
     ));
+    assert!(!advises("time: .t, alarm: { raise: .hot }"));
 }
 
 #[test]

@@ -95,14 +95,19 @@ async fn readings_become_rows_in_postgresql_and_a_bad_one_a_dead_letter() {
     publish_as_in(PAGE, &[&plant]).await;
 
     recipe.settled("readings", "to-database", 1, 1).await;
-    let rows = "SELECT sensor, value, extract(epoch FROM measured)::numeric(13, 3), \
-        payload->>'value' FROM readings";
-    assert_eq!(database.sql(rows).await, "boiler|21.5|1700000000.123|21.5");
+    let rows = "SELECT sensor, value, now() - measured < '1 min', payload->>'value' FROM readings";
+    assert_eq!(database.sql(rows).await, "boiler|21.5|t|21.5");
 
+    // Field case 276: a reading in milliseconds comes twice.
     recipe.settled("readings", "latest", 1, 1).await;
-    let newer = r#"{"value": 22, "time": 1700000001000}"#;
-    publish(&plant, &[("sensors/boiler", newer)]).await;
-    recipe.settled("readings", "latest", 2, 1).await;
+    let time = jiff::Timestamp::now().as_millisecond() + 1_000;
+    let newer = format!(r#"{{"value": 22, "time": {time}}}"#);
+    for count in [2, 3] {
+        publish(&plant, &[("sensors/boiler", &newer)]).await;
+        recipe.settled("readings", "to-database", count, 1).await;
+    }
+    assert_eq!(database.sql("SELECT count(*) FROM readings").await, "2");
+    recipe.settled("readings", "latest", 3, 1).await;
     let rows = database.sql("SELECT sensor, value FROM latest").await;
     assert_eq!(rows, "boiler|22");
 }
@@ -251,8 +256,32 @@ async fn a_command_whose_deadline_has_passed_is_dropped_and_find_says_why() {
     let arrived = next(&mut reader, 1).await;
     assert!(arrived[0].contains("close"), "{arrived:?}");
     recipe
-        .finds("commands/valve", &["route.1.filter did not let it pass"])
+        .finds("commands/valve", &["route.1.deadline did not let it pass"])
         .await;
+}
+
+/// Field case 284.
+#[tokio::test]
+async fn i43_a_command_whose_deadline_passes_in_the_queue_is_not_delivered() {
+    let (mut plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
+    let ports = [(PLANT, plant.port()), (CLOUD, cloud.port())];
+    let recipe = Recipe::run(PROGRAM, "commands.yaml", &ports).await;
+    plant.stop().await;
+    let now = jiff::Timestamp::now().as_millisecond();
+    let command = |name: &str, seconds: i64| {
+        let payload = format!(r#"{{"valid_until": {}}}"#, now + seconds * 1_000);
+        RawPublish::new(format!("commands/{name}"), payload).retained()
+    };
+    let mut sender = RawClient::connect(cloud.port(), "sender").await.unwrap();
+    let commands = [command("soon", 3), command("later", 600)];
+    sender.publish_all(commands, 1).await.expect_all_accepted();
+    tokio::time::sleep(std::time::Duration::from_millis(3_100)).await;
+
+    plant.restart().await;
+    recipe.finds("commands/later", &["delivered"]).await;
+    recipe.finds("commands/soon", &["expired"]).await;
+    let arrived = next(&mut subscriber(&plant, "commands/#").await, 1).await;
+    assert!(arrived[0].starts_with("commands/later "), "{arrived:?}");
 }
 
 #[tokio::test]
@@ -388,6 +417,8 @@ async fn each_recipe_is_written_by_init_and_starts_as_an_ordinary_user_in_an_emp
         let mut init = bridge(&["init", "--recipe", &name]);
         if name == "metered-cloud" {
             init.args(["--prefix", "plants/7/"]);
+        } else if name == "energy" {
+            init.args(["--zone", "America/New_York"]);
         }
         output_of(&mut init).await;
         let mut running = bridge(&["run"]).stderr(Stdio::piped()).spawn().unwrap();

@@ -107,6 +107,7 @@ pub(super) fn template(text: &str, wildcards: &[char]) -> Result<Template, Inval
     Ok(Template {
         text: text.to_owned(),
         parts,
+        is_path: false,
     })
 }
 

@@ -27,6 +27,9 @@ pub enum JsonError {
     /// It is too large for a schema.
     #[error("the payload has more than 10,000 values")]
     TooManyValues,
+    /// It has another encoding, or is no text at all.
+    #[error("the payload is neither UTF-8 nor Latin-1; it may be UTF-16 or binary data")]
+    NotText,
     /// It is not JSON.
     #[error("the payload is not JSON: {0}")]
     Syntax(#[from] serde_json::Error),

@@ -1,18 +1,20 @@
 //! Makes JSON of Protobuf messages, with the types of a `.proto` file, for the step `decode`.
 //!
 //! The JSON has the names of the file. A field that is 0, `false` or empty is there too, although Protobuf does
-//! not send it. Integers of 64 bits are numbers with all their digits, and bytes are Base64.
+//! not send it. Integers of 64 bits are numbers with all their digits, bytes are Base64, and NaN and infinity are `null`.
 
 use std::collections::HashSet;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use prost_reflect::prost::DecodeError;
-use prost_reflect::{DescriptorPool, DynamicMessage, MessageDescriptor, SerializeOptions};
+use prost_reflect::{DescriptorPool, DynamicMessage, Kind, MessageDescriptor, SerializeOptions};
+use serde_json::Value;
 
 /// The largest payload. Two of its bytes can become a whole message in memory.
 const MAX_BYTES: usize = 256 << 10;
 const MAX_JSON_BYTES: usize = 1 << 20;
+const FLOAT_WRAPPERS: [&str; 2] = ["google.protobuf.FloatValue", "google.protobuf.DoubleValue"];
 
 /// One message type.
 #[derive(Debug)]
@@ -99,7 +101,16 @@ impl ProtobufType {
             .use_proto_field_name(true);
         let mut json = serde_json::Serializer::new(LimitedBuffer(Vec::new()));
         message.serialize_with_options(&mut json, &options)?;
-        Ok(json.into_inner().0)
+        let json = json.into_inner().0;
+        // The library writes these numbers as strings.
+        if !str::from_utf8(&json)
+            .is_ok_and(|it| it.contains("\"NaN\"") || it.contains("Infinity\""))
+        {
+            return Ok(json);
+        }
+        let mut value = serde_json::from_slice(&json)?;
+        clear_non_finite(&mut value, &Kind::Message(self.0.clone()));
+        Ok(serde_json::to_vec(&value)?)
     }
 }
 
@@ -160,6 +171,32 @@ impl Write for LimitedBuffer {
     }
 }
 
+/// Puts `null` in the place of each float of `value` that is written as a string.
+fn clear_non_finite(value: &mut Value, kind: &Kind) {
+    match (&mut *value, kind) {
+        (Value::Array(items), _) => items.iter_mut().for_each(|it| clear_non_finite(it, kind)),
+        (Value::String(_), Kind::Float | Kind::Double) => *value = Value::Null,
+        (Value::String(_), Kind::Message(wrapper))
+            if FLOAT_WRAPPERS.contains(&wrapper.full_name()) =>
+        {
+            *value = Value::Null;
+        }
+        (Value::Object(fields), Kind::Message(message)) => {
+            for (name, value) in fields {
+                let field = if message.is_map_entry() {
+                    Some(message.map_entry_value_field())
+                } else {
+                    message.get_field_by_name(name)
+                };
+                if let Some(field) = field {
+                    clear_non_finite(value, &field.kind());
+                }
+            }
+        }
+        _ => {}
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -200,6 +237,16 @@ mod tests {
             reading.to_json(br#"{"t":1}"#),
             Err(ProtobufError::Invalid(_))
         ));
+    }
+
+    #[test]
+    fn nan_and_infinity_are_null_but_such_a_text_stays() {
+        let fields = "float a = 1; repeated float b = 2; string c = 3; map<string, float> d = 4;";
+        let reading = compile(&format!("message Reading {{ {fields} }}"), None).unwrap();
+        let payload =
+            b"\x0d\0\0\xc0\x7f\x15\0\0\x80\xff\x1a\x03NaN\x22\x08\x0a\x01k\x15\0\0\x80\x7f";
+        let json = String::from_utf8(reading.to_json(payload).unwrap()).unwrap();
+        assert_eq!(json, r#"{"a":null,"b":[null],"c":"NaN","d":{"k":null}}"#);
     }
 
     #[test]

@@ -43,6 +43,7 @@ use crate::{guard, json};
 
 /// The default of `lateness` is at most this.
 const USUAL_LATENESS: Duration = Duration::from_secs(15 * 60);
+const USUAL_FORGET_AFTER: Duration = Duration::from_hours(35 * 24);
 /// `lateness` spans at most this many windows. Each reading rewrites all windows of its key.
 const MAX_LATE_WINDOWS: u32 = 100;
 const RESEND: &str = "to compute its window again from the archive, correct the step, reload, and run `mqtt-bridge resend ID` with the entry id of this dead letter";
@@ -78,11 +79,12 @@ pub struct AggregateSettings {
     #[schemars(extend("default" = "dead_letter"))]
     pub late: LatePolicy,
     /// What happens if a reading is published twice, with the same topic, payload and own time.
-    #[schemars(extend("default" = "count"))]
+    #[schemars(extend("default" = "drop"))]
     pub duplicates: DuplicatePolicy,
-    /// A key is forgotten this long after its last window has closed.
-    #[schemars(transform = duration("1s", "730d"), extend("default" = "35d"))]
-    pub forget_after: Duration,
+    /// A key is forgotten this long after its last window has closed. The default is `35d`, but a counter keeps its
+    /// last count for ever.
+    #[schemars(transform = duration("1s", "730d"))]
+    pub forget_after: Option<Duration>,
     /// Tells its state from that of another such step in the same list.
     pub id: Option<String>,
 }
@@ -131,6 +133,7 @@ pub struct Aggregate {
     late: LatePolicy,
     duplicates: DuplicatePolicy,
     forget_after: Duration,
+    forgets_keys: bool,
     id: String,
 }
 
@@ -159,7 +162,11 @@ impl Aggregate {
             lateness,
             late: settings.late,
             duplicates: settings.duplicates,
-            forget_after: settings.forget_after.max(lateness + every),
+            forget_after: settings
+                .forget_after
+                .unwrap_or(USUAL_FORGET_AFTER)
+                .max(lateness + every),
+            forgets_keys: settings.forget_after.is_some() || settings.kind != ReadingKind::Counter,
             id: settings.id.unwrap_or_default(),
         })
     }
@@ -168,7 +175,7 @@ impl Aggregate {
         let numbers = match self.value.output(input)? {
             Val::Obj(fields) => {
                 guard::charge(fields.len() * 100);
-                let fields = fields.iter().filter(|(_, value)| **value != Val::Null);
+                let fields = fields.iter().filter(|(_, value)| !json::is_no_value(value));
                 let name = |name: &Val| {
                     String::from_utf8_lossy(name.as_bytes().unwrap_or_default()).into_owned()
                 };
@@ -208,12 +215,11 @@ impl Aggregate {
     }
 
     /// The timer of a key: until its windows close, or until it is forgotten.
-    fn timer_of(&self, series: &Series) -> Duration {
+    fn timer_of(&self, series: &Series) -> Option<Duration> {
         if series.has_unsent() {
-            self.idle
-        } else {
-            self.forget_after
+            return Some(self.idle);
         }
+        self.forgets_keys.then_some(self.forget_after)
     }
 
     /// The index of the window for a reading, and the time with which the reading counts there.
@@ -277,6 +283,9 @@ const fn wrong_value(got: &'static str) -> Failure {
 
 /// The number with the digits that the device has sent.
 fn exact(value: &Val) -> Result<BigDecimal, Failure> {
+    if json::is_no_value(value) {
+        return Err(wrong_value(type_name(&Val::Null)));
+    }
     if !matches!(value, Val::Num(_)) {
         return Err(wrong_value(type_name(value)));
     }
@@ -318,6 +327,11 @@ impl Step for Aggregate {
         if may_be_counted && input.has_own_time() && durable.has_seen() {
             return Ok(StepOutput::Drop);
         }
+        if input.payload.has_wrong_time {
+            return Err(StepError::new(
+                "the clock of the device is wrong, so the window of this reading is unknown; to count such readings at their arrival, write `on_wrong_clock: use_arrival` in the step `time`",
+            ));
+        }
         let key = self.key.json(input)?;
         let numbers = guard::run(input, || self.numbers(input))?;
         let cx = &mut SeriesContext {
@@ -345,7 +359,7 @@ impl Step for Aggregate {
             None => self.within(time).min(input.received.time.into()),
         };
         let change = series.advance((index, time), (newest, input.has_own_time()), cx)?;
-        durable.save(&key, series.encode(), Some(self.timer_of(&series)))?;
+        durable.save(&key, series.encode(), self.timer_of(&series))?;
         for (count, fault) in [
             (change.outliers, DeviceFault::Outlier),
             (change.resets, DeviceFault::Reset),
@@ -385,13 +399,13 @@ impl Step for Aggregate {
             state,
         };
         let mut series = Series::load(cx)?;
-        let is_forgotten = !series.has_unsent();
+        let is_forgotten = self.forgets_keys && !series.has_unsent();
         series.flush(is_forgotten, cx)?;
         if is_forgotten {
             state.delete(key);
             return Ok(());
         }
-        state.save(key, series.encode(), Some(self.timer_of(&series)))
+        state.save(key, series.encode(), self.timer_of(&series))
     }
 
     fn on_end(&self, key: &[u8], state: &mut dyn DurableState) -> Result<(), StepError> {
@@ -404,6 +418,6 @@ impl Step for Aggregate {
     }
 
     fn longest_timer(&self, _: &[u8], value: &Bytes) -> Option<Duration> {
-        Some(self.timer_of(&Series::decode(value).ok()?))
+        self.timer_of(&Series::decode(value).ok()?)
     }
 }

@@ -22,7 +22,7 @@ use bytes::Bytes;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::jq::Program;
+use crate::jq::{Program, noting_missing_values};
 use crate::key::StateKey;
 use crate::{DuplicatePolicy, guard, json};
 
@@ -50,7 +50,7 @@ pub struct AlarmSettings {
     /// A jq expression that is `true` for a reading that raises the alarm, such as `.temp > 80`.
     pub raise: Option<Expression>,
     /// A jq expression that is `true` for a reading that clears it, such as `.temp < 75`. By default, each
-    /// reading that does not raise it.
+    /// reading that does not raise it, unless it lacks a value that `raise` compares with `<` or `>`.
     pub clear: Option<Expression>,
     /// `raise` has to hold for this long.
     #[serde(rename = "for")]
@@ -62,7 +62,7 @@ pub struct AlarmSettings {
     /// A jq expression for what has alarms of its own, such as `.device`. The default is the topic.
     pub key: Option<Expression>,
     /// What happens if a reading is published twice, with the same topic, payload and own time.
-    #[schemars(extend("default" = "count"))]
+    #[schemars(extend("default" = "drop"))]
     pub duplicates: DuplicatePolicy,
     /// Tells its state from that of another such step in the same list.
     pub id: Option<String>,
@@ -163,7 +163,9 @@ impl Alarm {
         state: &mut dyn DurableState,
     ) -> Result<Option<MessageId>, StepError> {
         let (mut alarm, time) = (ConditionAlarm::load(key, state), input.time());
-        let raises = guard::run(input, || raise.holds(input))?;
+        let (raises, lacks_value) =
+            noting_missing_values(|| guard::run(input, || raise.holds(input)));
+        let raises = raises?;
         // The clocks were ahead. Otherwise no reading could clear the alarm until they have caught up.
         if alarm.newest > input.latest_plausible() {
             (alarm.newest, alarm.changed) = (EventTime::default(), alarm.changed.min(time));
@@ -206,7 +208,7 @@ impl Alarm {
             // If neither `raise` nor `clear` is true, a pending all-clear stays pending.
             let was_cleared = alarm.pending.is_some();
             (
-                !raises && (clears.transpose()?.unwrap_or(true) || was_cleared),
+                !raises && (clears.transpose()?.unwrap_or(!lacks_value) || was_cleared),
                 delay,
             )
         } else {

@@ -7,7 +7,8 @@ use bridge_codecs::protobuf::{InvalidProto, ProtobufType};
 use bridge_codecs::sparkplug::{SparkplugError, SparkplugTopic, rebirth_request};
 use bridge_config::types::{FilePath, duration, short_for};
 use bridge_core::{
-    Durability, InvalidStep, Payload, Step, StepError, StepInput, StepOutput, StepState,
+    Durability, InvalidStep, OutputFormat, Payload, Step, StepError, StepInput, StepOutput,
+    StepState,
 };
 use bytes::Bytes;
 use schemars::JsonSchema;
@@ -139,7 +140,7 @@ impl Decode {
 }
 
 fn payload(json: Vec<u8>) -> Payload {
-    Payload::new(json.into_boxed_slice())
+    Payload::new(json.into_boxed_slice()).in_format(OutputFormat::Json)
 }
 
 impl Step for Decode {
@@ -167,7 +168,15 @@ impl Step for Decode {
         };
         guard::run(input, || {
             guard::charge(bytes.len() + json.len() / 4);
-            Ok(StepOutput::Replace(vec![payload(json)]))
+            let mut output = payload(json);
+            if self.format == DecodedFormat::LenientJson
+                && !output.bytes().starts_with(b"{")
+                && !output.bytes().starts_with(b"[")
+            {
+                // It may be a plain text.
+                output.format = Some(OutputFormat::Other);
+            }
+            Ok(StepOutput::Replace(vec![output]))
         })
     }
 
@@ -266,9 +275,10 @@ impl Step for SparkplugRebirth {
             return Ok(StepOutput::Drop);
         }
         state.remember(node.as_bytes(), Bytes::new());
-        Ok(StepOutput::Replace(vec![Payload::new(rebirth_request(
-            input.received.time,
-        ))]))
+        let request = Payload::new(rebirth_request(input.received.time));
+        Ok(StepOutput::Replace(vec![
+            request.in_format(OutputFormat::Other),
+        ]))
     }
 
     fn durability(&self) -> Durability {

@@ -4,8 +4,8 @@ use std::cell::Cell;
 
 use bridge_config::types::Expression;
 use bridge_core::{
-    InvalidStep, MAX_PARTS, Payload, Step, StepArrivalKind, StepError, StepInput, StepOutput,
-    StepState, Timestamp, Topic, UserProperties, work_budget,
+    InvalidStep, MAX_PARTS, OutputFormat, Payload, Step, StepArrivalKind, StepError, StepInput,
+    StepOutput, StepState, Timestamp, Topic, UserProperties, work_budget,
 };
 use bytes::Bytes;
 use jaq_json::Val;
@@ -153,8 +153,10 @@ fn replace(outputs: impl IntoIterator<Item = Result<Val, Failure>>) -> Result<St
         // A copy is as large as it counts. A slice would keep the whole buffer in memory.
         let payload = match output? {
             // The next step parses the text, as the destination would: `"21"` is then a number.
-            Val::TStr(text) => Payload::new(Bytes::copy_from_slice(&text)),
-            value => Payload::with_parsed(Bytes::copy_from_slice(&json::to_vec(&value)), value),
+            Val::TStr(text) => {
+                Payload::new(Bytes::copy_from_slice(&text)).in_format(OutputFormat::Other)
+            }
+            value => json::payload_of(value),
         };
         guard::charge_part(payload.bytes().len());
         bytes += payload.bytes().len();

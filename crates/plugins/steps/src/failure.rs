@@ -31,8 +31,6 @@ pub(crate) enum Failure {
     OutOfFuel,
     #[error("the expression needs too much stack for this message")]
     OutOfStack,
-    #[error("the output has a number that is infinite or NaN")]
-    NotFinite,
     #[error("the output has a string that is not UTF-8")]
     NotUtf8,
     #[error("{0}")]

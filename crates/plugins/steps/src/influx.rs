@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use bridge_config::types::Expression;
 use bridge_core::{
-    Durability, DurableState, InvalidStep, Payload, Step, StepArrivalKind, StepError, StepInput,
-    StepOutput, StepState, Timestamp,
+    Durability, DurableState, InvalidStep, OutputFormat, Payload, Step, StepArrivalKind, StepError,
+    StepInput, StepOutput, StepState, Timestamp,
 };
 use bytes::Bytes;
 use jaq_json::Val;
@@ -20,7 +20,7 @@ use self::recent::RecentPoints;
 use crate::failure::{Failure, MAX_BYTES};
 use crate::jq::{MAX_EXACT, Program, sorted_fields, type_name};
 use crate::key::{compile, compile_field};
-use crate::own_time::TimeUnit;
+use crate::time_reader::TimeUnit;
 use crate::{guard, json};
 
 /// Replaces the payload with a point for InfluxDB, at the reading's own time or else at that of its arrival.
@@ -256,9 +256,8 @@ impl Step for InfluxLine {
         let time = self.time(input, &point, state).map_err(StepError::new)?;
         let mut line = point.line;
         line.extend(format!(" {time}").bytes());
-        Ok(StepOutput::Replace(vec![Payload::new(
-            line.into_boxed_slice(),
-        )]))
+        let line = Payload::new(line.into_boxed_slice()).in_format(OutputFormat::Other);
+        Ok(StepOutput::Replace(vec![line]))
     }
 
     fn durability(&self) -> Durability {
@@ -291,7 +290,7 @@ fn pairs(
         let inner =
             |part: &[u8]| [&name[..], if name.is_empty() { b"" } else { b"_" }, part].concat();
         match value {
-            Val::Null => {}
+            _ if json::is_no_value(value) => {}
             Val::Obj(fields) => sorted_fields(fields)
                 .into_iter()
                 .for_each(|(part, it)| add(inner(part.as_bytes().unwrap_or_default()), it, all)),

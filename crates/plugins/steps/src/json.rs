@@ -4,7 +4,7 @@
 
 use std::borrow::Cow;
 
-use bridge_core::Payload;
+use bridge_core::{OutputFormat, Payload};
 use bytes::Bytes;
 use hifijson::num::LexWrite as _;
 use hifijson::str::LexAlloc as _;
@@ -105,14 +105,14 @@ fn read_value(
     })
 }
 
-/// Appends `value` as JSON. Stops if JSON cannot express it, or if `out` gets too long.
+/// Appends `value` as JSON, with `null` for NaN and infinity. Stops if a string is not UTF-8, or if `out` gets too long.
 pub(crate) fn write(value: &Val, out: &mut Vec<u8>) {
     charge(3);
     match value {
         Val::Null => out.extend(b"null"),
         Val::Bool(true) => out.extend(b"true"),
         Val::Bool(false) => out.extend(b"false"),
-        Val::Num(Num::Float(float)) if !float.is_finite() => stop(Failure::NotFinite),
+        Val::Num(Num::Float(float)) if !float.is_finite() => out.extend(b"null"),
         Val::Num(Num::Dec(digits)) => out.extend(digits.as_bytes()),
         Val::Num(number) => {
             let digits = number.to_string();
@@ -150,6 +150,36 @@ pub(crate) fn to_vec(value: &Val) -> Vec<u8> {
     write(value, &mut out);
     charge_bytes(64 + out.capacity());
     out
+}
+
+/// `value` as a payload.
+pub(crate) fn payload_of(value: Val) -> Payload {
+    let bytes = Bytes::copy_from_slice(&to_vec(&value));
+    // The next step has to see `null` in place of NaN, as the destination does.
+    let payload = if is_finite(&value) {
+        Payload::with_parsed(bytes, value)
+    } else {
+        Payload::new(bytes)
+    };
+    payload.in_format(OutputFormat::Json)
+}
+
+fn is_finite(value: &Val) -> bool {
+    match value {
+        Val::Num(Num::Float(float)) => float.is_finite(),
+        Val::Arr(items) => items.iter().all(is_finite),
+        Val::Obj(fields) => fields.values().all(is_finite),
+        _ => true,
+    }
+}
+
+/// Whether `value` stands for no value: it is `null`, NaN or infinite.
+pub(crate) const fn is_no_value(value: &Val) -> bool {
+    match value {
+        Val::Null => true,
+        Val::Num(Num::Float(float)) => !float.is_finite(),
+        _ => false,
+    }
 }
 
 fn write_string(text: &[u8], out: &mut Vec<u8>) {

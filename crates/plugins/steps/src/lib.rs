@@ -20,6 +20,7 @@
 
 mod aggregate;
 mod alarm;
+mod deadline;
 mod decode;
 mod expressions;
 mod failure;
@@ -33,18 +34,21 @@ mod own_time;
 mod repeats;
 mod sample;
 mod tables;
+mod time_reader;
 mod validate;
 mod with_tables;
 
 pub use self::aggregate::{Aggregate, AggregateSettings, DuplicatePolicy, LatePolicy, ReadingKind};
 pub use self::alarm::{Alarm, AlarmSettings};
+pub use self::deadline::{Deadline, DeadlineSettings};
 pub use self::decode::{Decode, DecodeSettings, DecodedFormat, RebirthSettings, SparkplugRebirth};
 pub use self::expressions::{Filter, Query, QueryError, Split, Transform};
 pub use self::influx::{InfluxLine, InfluxSettings};
 pub use self::on_change::{OnChange, OnChangeSettings};
-pub use self::own_time::{OwnTime, TimeSettings, TimeUnit, WrongClockPolicy};
+pub use self::own_time::{OwnTime, TimeSettings, WrongClockPolicy};
 pub use self::repeats::{Dedupe, DedupeSettings};
 pub use self::sample::{SampleSettings, Sampler};
 pub use self::tables::{Table, TableSettings, Tables};
+pub use self::time_reader::TimeUnit;
 pub use self::validate::{Validate, ValidateSettings};
 pub use self::with_tables::with_tables;

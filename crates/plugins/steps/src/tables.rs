@@ -1,22 +1,20 @@
 //! Tables that an expression reads with `lookup`. For the design see `docs/dev/design-steps.md#tables`.
 
+mod csv_file;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::Range;
 use std::sync::{Arc, Weak};
 
-use bridge_config::types::FilePath;
+use bridge_config::types::{FilePath, may_be_tab};
 use bridge_core::InvalidStep;
 use bridge_core::quantity::show_size;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::Value;
 use serde_json::value::RawValue;
-
-/// The most columns of a CSV file. Each one takes memory, even if it is empty.
-const MAX_COLUMNS: usize = 1_000;
 
 /// The tables that are in use. A reload reads each file again, and the steps that it does not change keep their tables.
 /// So equal tables have to share their memory (I34).
@@ -25,11 +23,12 @@ static IN_USE: Mutex<Vec<Weak<Table>>> = Mutex::new(Vec::new());
 /// A file whose rows an expression can look up by key, as in `lookup("customers"; .meter)`.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 pub struct TableSettings {
-    /// A CSV file whose first line names the columns; or, if its name ends with `.json`, a list of objects.
+    /// A CSV file in which a line names the columns; or, if its name ends with `.json`, a list of objects.
     pub file: FilePath,
     /// The column or field that has the key; no two rows may have the same key.
     pub key: String,
-    /// The character between the columns of a CSV file; the default is a comma.
+    /// The character between the columns of a CSV file; by default a comma, a semicolon, a tab or `|`, as in the line with the names.
+    #[schemars(transform = may_be_tab)]
     pub delimiter: Option<String>,
 }
 
@@ -77,8 +76,8 @@ impl Table {
         let extension = settings.file.0.extension();
         let is_json = extension.is_some_and(|it| it.eq_ignore_ascii_case("json"));
         let delimiter = match settings.delimiter.as_deref().map(str::as_bytes) {
-            None => b',',
-            Some([delimiter]) if !is_json => *delimiter,
+            None => None,
+            Some([delimiter]) if !is_json => Some(*delimiter),
             Some(_) => {
                 let message = "this has to be one ASCII character, and only a CSV file has it";
                 return Err(InvalidStep::new(message, "").in_field("delimiter"));
@@ -113,10 +112,15 @@ impl Table {
         let columns = if is_json {
             builder.add_json(text, &settings.key).map(|()| None)?
         } else {
-            Some(builder.add_csv(text, &settings.key, delimiter)?)
+            Some(csv_file::read(
+                text,
+                &settings.key,
+                delimiter,
+                &mut builder,
+            )?)
         };
         let mut digest = blake3::Hasher::new();
-        digest.update(&file).update(&[delimiter]);
+        digest.update(&file).update(&[delimiter.unwrap_or(b',')]);
         digest.update(settings.key.as_bytes());
         builder.finish(columns, digest.finalize().into())
     }
@@ -143,6 +147,7 @@ impl Table {
 
     /// The JSON of the row with this key.
     pub(crate) fn row(&self, key: &[u8]) -> Option<Bytes> {
+        let key = without_zero_fraction(key);
         let found = self
             .rows
             .binary_search_by(|row| row.key(&self.data).cmp(key));
@@ -153,6 +158,18 @@ impl Table {
     /// If a row is a list, these are the names of its items.
     pub(crate) fn columns(&self) -> Option<&[Bytes]> {
         self.columns.as_deref()
+    }
+
+    /// The name of the column that differs from `name` only in upper and lower case, if no column has this name.
+    pub(crate) fn other_spelling(&self, name: &str) -> Option<&str> {
+        let mut names = self
+            .columns()?
+            .iter()
+            .filter_map(|it| str::from_utf8(it).ok());
+        if names.clone().any(|it| it == name) {
+            return None;
+        }
+        names.find(|it| it.to_lowercase() == name.to_lowercase())
     }
 
     pub(crate) const fn digest(&self) -> &[u8] {
@@ -218,55 +235,6 @@ impl RowPlace {
 // === impl TableBuilder ===
 
 impl TableBuilder {
-    /// Returns the names of the columns.
-    fn add_csv(&mut self, text: &str, key: &str, delimiter: u8) -> Result<Vec<Bytes>, InvalidStep> {
-        check_quotes(text, delimiter)?;
-        let malformed = |error: csv::Error| {
-            // The position may be within the end of the line before.
-            let start = error
-                .position()
-                .and_then(|it| usize::try_from(it.byte()).ok());
-            let rest = text.get(start.unwrap_or(0)..).unwrap_or_default();
-            let line = line_at(
-                text.as_bytes(),
-                text.len() - rest.trim_start_matches(['\r', '\n']).len(),
-            );
-            invalid(
-                format_args!("line {line} does not have as many columns as the first line"),
-                "put a value into double quotes if it contains the delimiter",
-            )
-        };
-        let mut reader = csv::ReaderBuilder::new()
-            .delimiter(delimiter)
-            .from_reader(text.as_bytes());
-        let columns = reader.headers().map_err(malformed)?.clone();
-        let Some(key_column) = columns.iter().position(|name| name == key) else {
-            let message = match columns.len() {
-                0 => "the file is empty".to_owned(),
-                1 => "the file has one column, with another name; does it need a `delimiter`?"
-                    .to_owned(),
-                count => format!("none of the {count} columns has this name"),
-            };
-            let remedy = "the first line of the file has to name the columns; if they are not separated by commas, set `delimiter`";
-            return Err(InvalidStep::new(message, remedy).in_field("key"));
-        };
-        let names: Vec<_> = columns.iter().map(|it| it.to_owned().into()).collect();
-        let filled = columns.iter().filter(|it| !it.is_empty());
-        if filled.clone().collect::<BTreeSet<_>>().len() < filled.count() {
-            return Err(invalid("two columns have the same name", "rename one"));
-        }
-        let mut record = csv::StringRecord::new();
-        while reader.read_record(&mut record).map_err(malformed)? {
-            // A spreadsheet may export empty rows.
-            if record.iter().all(str::is_empty) {
-                continue;
-            }
-            let json = Value::from_iter(&record).to_string();
-            self.add(record.get(key_column).unwrap_or_default(), &json)?;
-        }
-        Ok(names)
-    }
-
     fn add_json(&mut self, text: &str, key: &str) -> Result<(), InvalidStep> {
         // The text of the error could quote a value.
         let rows: Vec<&RawValue> = serde_json::from_str(text).map_err(|error| {
@@ -296,6 +264,7 @@ impl TableBuilder {
                 "give each row a text or a number as its lookup value",
             ));
         }
+        let key = without_zero_fraction(key.as_bytes());
         let key_start = self.data.len();
         let (json_start, end) = (key_start + key.len(), key_start + key.len() + json.len());
         let bytes = end + size_of::<RowPlace>() * (self.rows.len() + 1);
@@ -305,7 +274,7 @@ impl TableBuilder {
                 format_args!("the table needs more than the {left} that are left for tables");
             return Err(invalid(message, "raise `limits.memory`, or remove columns"));
         }
-        self.data.extend(key.bytes().chain(json.bytes()));
+        self.data.extend(key.iter().copied().chain(json.bytes()));
         // `max_bytes` fits into 32 bits.
         let [key_start, json_start, end] =
             [key_start, json_start, end].map(|it| u32::try_from(it).unwrap_or(u32::MAX));
@@ -342,40 +311,13 @@ impl TableBuilder {
     }
 }
 
-/// Refuses what the CSV reader would accept in silence: a quote that is not closed takes the next rows into its
-/// value (RFC 4180 §2). Also limits the number of columns.
-fn check_quotes(text: &str, delimiter: u8) -> Result<(), InvalidStep> {
-    let ends_field = |byte: u8| [delimiter, b'\r', b'\n'].contains(&byte);
-    let refuse = |at, what: &str, remedy| {
-        let line = line_at(text.as_bytes(), at);
-        Err(invalid(format_args!("line {line} has {what}"), remedy))
-    };
-    let mut bytes = text.bytes().enumerate().peekable();
-    let (mut begins_field, mut columns) = (true, 1);
-    while let Some((at, byte)) = bytes.next() {
-        if byte == b'"' && begins_field {
-            let is_closed = loop {
-                if !bytes.any(|(_, it)| it == b'"') {
-                    break false;
-                }
-                if bytes.next_if(|(_, it)| *it == b'"').is_none() {
-                    break bytes.peek().is_none_or(|(_, it)| ends_field(*it));
-                }
-            };
-            if !is_closed {
-                let remedy = "end the value with a quote, and double each quote within it";
-                return refuse(at, "a quote that is not closed", remedy);
-            }
-        }
-        begins_field = ends_field(byte);
-        if begins_field {
-            columns = if byte == delimiter { columns + 1 } else { 1 };
-        }
-        if columns > MAX_COLUMNS {
-            return refuse(at, &format!("more than {MAX_COLUMNS} columns"), "");
-        }
+/// A spreadsheet and a device may write the number 17 as `17.0` or `17,00`. `17,000` may be seventeen thousand.
+fn without_zero_fraction(key: &[u8]) -> &[u8] {
+    let whole = key.iter().take_while(|it| it.is_ascii_digit()).count();
+    match key.split_at(whole) {
+        (number @ [_, ..], b".0" | b".00" | b",0" | b",00") => number,
+        _ => key,
     }
-    Ok(())
 }
 
 /// The number of the line that has the byte `at`.

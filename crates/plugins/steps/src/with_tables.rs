@@ -9,7 +9,7 @@ use bridge_core::{
 };
 use serde_json::Value;
 
-use crate::jq::{table_names, using_tables};
+use crate::jq::{table_columns, table_names, using_tables};
 use crate::tables::Tables;
 
 #[derive(Debug)]
@@ -24,13 +24,14 @@ struct StepWithTables {
 /// step that names no table is returned as it is.
 ///
 /// # Errors
-/// An expression names a table that does not exist.
+/// An expression names a table that does not exist, or spells a column in other letters than its file.
 pub fn with_tables(
     step: Arc<dyn Step>,
     settings: &Value,
     tables: &Tables,
 ) -> Result<Arc<dyn Step>, InvalidStep> {
-    let names = names_in(settings);
+    let texts = texts_in(settings);
+    let names: BTreeSet<_> = texts.iter().copied().flat_map(table_names).collect();
     if names.is_empty() {
         return Ok(step);
     }
@@ -46,6 +47,16 @@ pub fn with_tables(
         })?;
         digest.update(table.digest());
     }
+    for (name, column) in texts.into_iter().flat_map(table_columns) {
+        if let Some(spelled) = tables.get(name).and_then(|it| it.other_spelling(column)) {
+            return Err(InvalidStep::new(
+                format_args!(
+                    "the table {name:?} has no column {column:?}, so this would always be null"
+                ),
+                format_args!("its file spells the name {spelled:?}"),
+            ));
+        }
+    }
     Ok(Arc::new(StepWithTables {
         step,
         tables: tables.only(&names),
@@ -54,12 +65,12 @@ pub fn with_tables(
 }
 
 /// Any text in the settings of a step may be an expression.
-fn names_in(settings: &Value) -> BTreeSet<String> {
+fn texts_in(settings: &Value) -> Vec<&str> {
     match settings {
-        Value::String(text) => table_names(text),
-        Value::Array(items) => items.iter().flat_map(names_in).collect(),
-        Value::Object(fields) => fields.values().flat_map(names_in).collect(),
-        _ => BTreeSet::new(),
+        Value::String(text) => vec![text],
+        Value::Array(items) => items.iter().flat_map(texts_in).collect(),
+        Value::Object(fields) => fields.values().flat_map(texts_in).collect(),
+        _ => Vec::new(),
     }
 }
 

@@ -53,6 +53,18 @@ pub(crate) fn unfit(outgoing: &Outgoing) -> Option<String> {
     ))
 }
 
+/// The content type of a payload whose message has none.
+pub(crate) fn content_type_of(payload: &[u8]) -> &'static str {
+    // Many servers refuse JSON that is a single number or string.
+    let is_document = matches!(payload.trim_ascii_start().first(), Some(b'{' | b'['));
+    let is_json = |text| serde_json::from_str::<IgnoredAny>(text).is_ok();
+    if is_document && str::from_utf8(payload).is_ok_and(is_json) {
+        "application/json"
+    } else {
+        "application/octet-stream"
+    }
+}
+
 /// One message that stands for a whole request: it has the body as its payload, and the headers that
 /// all messages have in common. `None` if `first` is sent as it is.
 pub(crate) fn merged(first: &Outgoing, others: &[&Outgoing]) -> io::Result<Option<Outgoing>> {
@@ -79,6 +91,8 @@ pub(crate) fn merged(first: &Outgoing, others: &[&Outgoing]) -> io::Result<Optio
         content_type.get_or_insert_with(|| "text/plain; charset=utf-8".to_owned());
     }
     if is_compressed {
+        let content_type = &mut message.properties.content_type;
+        content_type.get_or_insert_with(|| content_type_of(&message.payload).to_owned());
         let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
         encoder.write_all(&message.payload)?;
         message.payload = encoder.finish()?.into();

@@ -72,12 +72,16 @@ const NO_SECRET: Declined = (
 pub(crate) struct HttpEndpoint {
     settings: Arc<HttpSettings>,
     filters: FilterTrie<()>,
+    /// Those that end with a slash.
+    filters_with_slash: FilterTrie<()>,
     inbox: SourceInbox,
     login_secret: ExpectedSecret,
     signature_secret: ExpectedSecret,
     throttle: Throttle,
     started: Instant,
     has_logged_origin: AtomicBool,
+    /// The latest request has had no login, and the source has asked for one.
+    has_asked_for_login: AtomicBool,
     keys: Mutex<KnownKeys>,
     saves: mpsc::Sender<SaveRequest>,
     /// The largest body in bytes, before and after it is decoded.
@@ -99,12 +103,18 @@ impl HttpEndpoint {
             body_limit: settings.options.body_limit(settings.memory),
             settings,
             filters: filters.iter().map(|filter| (filter, ())).collect(),
+            filters_with_slash: filters
+                .iter()
+                .filter(|it| it.as_str().ends_with('/'))
+                .map(|it| (it, ()))
+                .collect(),
             inbox,
             login_secret: ExpectedSecret::default(),
             signature_secret: ExpectedSecret::default(),
             throttle: Throttle::default(),
             started: Instant::now(),
             has_logged_origin: AtomicBool::new(false),
+            has_asked_for_login: AtomicBool::new(false),
             keys: Mutex::new(keys),
             saves,
             bodies: BodyPools::default(),
@@ -120,11 +130,25 @@ impl HttpEndpoint {
         request: Request<RequestBody>,
         peer: IpAddr,
     ) -> hyper::http::Result<Response<Full<Bytes>>> {
+        let uri = request.uri().clone();
+        let is_expected = self.is_expected_refusal(&request);
         let accepted = tokio::select! {
             biased;
             accepted = self.accept(request, peer) => accepted,
             () = self.inbox.closed() => Err(NOT_SETTLED),
         };
+        // After a 503, the client sends the request again, and other conditions say why it has to.
+        if let Err((status, detail)) = accepted
+            && status.is_client_error()
+            && !is_expected
+        {
+            // The path of the session may be a secret.
+            let path = self
+                .below_url(uri.path())
+                .unwrap_or("a path outside of the URL of the session");
+            self.inbox
+                .refused_request(path, format!("{} ({detail})", status.as_u16()));
+        }
         if accepted == Ok(true) {
             // After the 202, a repeat has to be recognised also if the bridge is killed at once.
             let (save, saved) = oneshot::channel();
@@ -152,6 +176,20 @@ impl HttpEndpoint {
         };
         let problem = json!({ "status": status.as_u16(), "title": status.canonical_reason(), "detail": detail });
         response.body(format!("{problem}\n").into())
+    }
+
+    /// Whether the refusal of `request` would be a part of normal operation. A load balancer asks for `/`, and many
+    /// clients send their password only after a first 401.
+    fn is_expected_refusal(&self, request: &Request<RequestBody>) -> bool {
+        if matches!(*request.method(), Method::GET | Method::HEAD) && request.uri() == "/" {
+            return true;
+        }
+        let lacks_login = self.settings.options.login.username().is_some()
+            && !request.headers().contains_key(AUTHORIZATION);
+        !self
+            .has_asked_for_login
+            .swap(lacks_login, Ordering::Relaxed)
+            && lacks_login
     }
 
     /// Returns whether the request has an idempotency key.
@@ -310,17 +348,22 @@ impl HttpEndpoint {
         ))
     }
 
-    /// The topic of a message is its path below the URL of the session.
+    fn below_url<'a>(&self, path: &'a str) -> Option<&'a str> {
+        path.strip_prefix(self.settings.url.path.expose().trim_end_matches('/'))
+    }
+
+    /// The topic of a message is its path below the URL of the session. It ends with a slash only if a route needs
+    /// that.
     fn topic(&self, path: &str) -> Result<Topic, Declined> {
         const NO_ROUTE: Declined = (StatusCode::NOT_FOUND, "no route takes this path as a topic");
-        let below = path.strip_prefix(self.settings.url.path.expose().trim_end_matches('/'));
+        let below = self.below_url(path);
         if matches!(below, Some("" | "/")) {
             let detail = "the path has no topic: add at least one level, as in …/events";
             return Err((StatusCode::NOT_FOUND, detail));
         }
         let below = below.and_then(|below| below.strip_prefix('/'));
         let below = below.ok_or(NO_ROUTE)?;
-        let bytes: Vec<u8> = percent_decode_str(below).collect();
+        let bytes: Vec<u8> = percent_decode_str(below.trim_end_matches('/')).collect();
         let topic = Topic::from_bytes(&bytes)
             .ok()
             .filter(|topic| headers::to_text(&bytes) == topic.as_str());
@@ -328,8 +371,17 @@ impl HttpEndpoint {
             StatusCode::BAD_REQUEST,
             "the path is not a topic: use UTF-8 without +, # and control characters",
         ))?;
-        let is_taken = !self.filters.matching(&topic).is_empty();
-        is_taken.then_some(topic).ok_or(NO_ROUTE)
+        let is_taken = |topic: &Topic| !self.filters.matching(topic).is_empty();
+        if is_taken(&topic) {
+            return Ok(topic);
+        }
+        // In `a/+`, the `+` would take an empty level, which no client has sent.
+        let with_slash = Topic::parse(&format!("{topic}/")).map_err(|_| NO_ROUTE)?;
+        let is_meant =
+            below.ends_with('/') || !self.filters_with_slash.matching(&with_slash).is_empty();
+        (is_meant && is_taken(&with_slash))
+            .then_some(with_slash)
+            .ok_or(NO_ROUTE)
     }
 
     async fn read(

@@ -80,6 +80,10 @@ impl Transport for Http {
         settings::check(section, settings, roles);
     }
 
+    fn target_is_path(&self) -> bool {
+        true
+    }
+
     fn headers_carry_logins(&self) -> bool {
         true
     }

@@ -8,6 +8,7 @@ use hyper::http::request::Builder;
 use hyper::{Method, Request};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode, utf8_percent_encode};
 
+use crate::body::content_type_of;
 use crate::headers::{folded, is_of_the_message};
 use crate::settings::{HttpBinding, HttpSettings, RequestMethod};
 use crate::signature::SignatureSettings;
@@ -18,8 +19,9 @@ const IN_WORD: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'.')
     .remove(b'_')
     .remove(b'~');
-/// The characters that are encoded in a path.
+/// The characters that are encoded in a path. Its template has already encoded each `%`.
 const IN_PATH: &AsciiSet = &IN_WORD
+    .remove(b'%')
     .remove(b'/')
     .remove(b':')
     .remove(b'@')
@@ -96,10 +98,8 @@ pub(crate) fn of(
         .headers_ref()
         .is_some_and(|headers| !headers.contains_key(CONTENT_TYPE))
     {
-        request = request.header(
-            CONTENT_TYPE,
-            HeaderValue::from_static("application/octet-stream"),
-        );
+        let name = content_type_of(&outgoing.message.payload);
+        request = request.header(CONTENT_TYPE, HeaderValue::from_static(name));
     }
     // Some servers require the length also for an empty body.
     let payload = outgoing.message.payload.clone();
@@ -144,7 +144,7 @@ fn target(base: &str, outgoing: &Outgoing) -> Result<String, RequestBuildError> 
 
 #[cfg(test)]
 mod tests {
-    use bridge_core::Message;
+    use bridge_core::{Message, Template, TemplateContext};
 
     use super::*;
 
@@ -159,7 +159,10 @@ mod tests {
             ("/v1", "../admin", None),
             ("/v1", "a\\..\\admin", None),
         ] {
-            let outgoing = Message::new(path.parse().unwrap(), "").into();
+            let (topic, name) = (path.parse().unwrap(), "a".parse().unwrap());
+            let template = Template::parse_topic("{topic}").unwrap().into_path();
+            let topic = template.render_topic(&TemplateContext::example(&topic, &name, &name));
+            let outgoing = Message::new(topic.unwrap(), "").into();
             assert_eq!(target(base, &outgoing).ok().as_deref(), expected, "{path}");
         }
     }

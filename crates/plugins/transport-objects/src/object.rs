@@ -9,7 +9,8 @@ use bytes::Bytes;
 use data_encoding::BASE64;
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use object_store::path::Path;
+use object_store::path::{Path, PathPart};
+use percent_encoding::percent_decode_str;
 use serde::Serialize;
 use uuid::Uuid;
 
@@ -101,7 +102,16 @@ impl<'a> Line<'a> {
 /// The folder for the result of the template `path`. Publishers may choose its levels, so `.`, `..`
 /// and special characters are percent-encoded, and empty levels are left out.
 pub(crate) fn folder(path: &Topic) -> Path {
-    path.levels().collect()
+    let levels = path.levels().map(|level| {
+        let decoded: Vec<u8> = percent_decode_str(level).collect();
+        // In a URL of S3, a `+` can stand for a space.
+        PathPart::from(&decoded[..]).as_ref().replace('+', "%2B")
+    });
+    let levels: Vec<_> = levels.collect();
+    levels
+        .iter()
+        .filter_map(|it| PathPart::parse(it).ok())
+        .collect()
 }
 
 #[cfg(test)]

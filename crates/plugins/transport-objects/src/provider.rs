@@ -286,6 +286,10 @@ impl Transport for ObjectTransport {
         self.0
     }
 
+    fn target_is_path(&self) -> bool {
+        true
+    }
+
     fn add_defaults(&self, envelope: &mut Envelope, _: &RouteContext<'_>) {
         let binding = envelope.settings.get::<ObjectBinding>();
         envelope.batch = binding.map(|ObjectBinding { batch, .. }| BatchLimits {

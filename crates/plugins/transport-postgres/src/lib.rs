@@ -14,6 +14,7 @@
 
 mod answer;
 mod binding;
+mod cell;
 mod pool;
 mod provider;
 mod row;

@@ -11,6 +11,7 @@ use tokio_postgres::types::{IsNull, ToSql, Type, to_sql_checked};
 use crate::binding::{
     COLUMN_PREFIX, Upsert, has_message_id, id_column, quoted, quoted_table, upsert,
 };
+use crate::cell::{ColumnType, UnfitValue};
 
 /// What all rows of one statement have in common.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -27,6 +28,9 @@ pub(crate) struct RowLayout {
 /// The bytes of a `text` or of a `bytea`. The database checks the encoding of a text.
 #[derive(Debug)]
 pub(crate) struct SqlBytes<'a>(Cow<'a, [u8]>);
+
+/// The value of each row in one column; `None` is NULL.
+pub(crate) type ColumnValues<'a> = Vec<Option<SqlBytes<'a>>>;
 
 impl RowLayout {
     pub(crate) fn of(outgoing: &Outgoing) -> Self {
@@ -59,47 +63,47 @@ impl ToSql for SqlBytes<'_> {
 }
 
 /// The values of `rows`, column by column. `arrays` has the type of each column's parameter.
+///
+/// # Errors
+/// The first value that does not fit its column, with the name of that column.
 pub(crate) fn by_column<'a>(
     rows: &[&'a Outgoing],
     arrays: &[Type],
-) -> Vec<Vec<Option<SqlBytes<'a>>>> {
+    types: &[ColumnType],
+) -> Result<Vec<ColumnValues<'a>>, (&'a str, UnfitValue)> {
     let empty = |_| Vec::with_capacity(rows.len());
     let mut columns: Vec<_> = arrays.iter().map(empty).collect();
     for row in rows {
-        for ((column, array), (_, value)) in columns.iter_mut().zip(arrays).zip(cells(row)) {
-            column.push(match value {
+        let types = arrays.iter().zip(types);
+        for ((column, (array, kind)), (name, value)) in
+            columns.iter_mut().zip(types).zip(cells(row))
+        {
+            let bytes = match value {
                 TemplateValue::Missing => None,
                 // A header with bytes that are not text arrives in base64.
                 TemplateValue::Text(text) if *array == Type::BYTEA_ARRAY => {
-                    Some(SqlBytes(headers::to_bytes(text)))
+                    Some(headers::to_bytes(text))
                 }
-                value => Some(SqlBytes(value.as_bytes().into())),
-            });
+                value => convert(value.as_bytes(), *kind).map_err(|why| (name, why))?,
+            };
+            column.push(bytes.map(SqlBytes));
         }
     }
-    columns
+    Ok(columns)
 }
 
-/// The first of these `columns` in which a row has a time without a zone. The database would read it in the
-/// zone of its own settings.
-pub(crate) fn local_time<'a>(rows: &[&'a Outgoing], columns: &[String]) -> Option<&'a str> {
-    let is_local = |time: &[u8]| {
-        let clock = time
-            .get(10..)
-            .filter(|_| time.first().is_some_and(u8::is_ascii_digit));
-        clock.is_some_and(|clock| {
-            clock
-                .iter()
-                .all(|byte| byte.is_ascii_digit() || b"Tt :.,".contains(byte))
-        })
+fn convert(bytes: &[u8], kind: ColumnType) -> Result<Option<Cow<'_, [u8]>>, UnfitValue> {
+    if kind.takes_any_text() {
+        return Ok(Some(bytes.into()));
+    }
+    // The database refuses other bytes.
+    let Ok(text) = str::from_utf8(bytes) else {
+        return Ok(Some(bytes.into()));
     };
-    let mut all = rows
-        .iter()
-        .filter(|_| !columns.is_empty())
-        .flat_map(|row| cells(row));
-    let found =
-        all.find(|(name, value)| is_local(value.as_bytes()) && columns.iter().any(|it| it == name));
-    found.map(|(name, _)| name)
+    Ok(kind.cell(text)?.map(|cell| match cell {
+        Cow::Borrowed(text) => text.as_bytes().into(),
+        Cow::Owned(text) => text.into_bytes().into(),
+    }))
 }
 
 /// A statement that creates a table for a test message. The values of such a message show which

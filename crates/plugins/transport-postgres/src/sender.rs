@@ -222,20 +222,19 @@ impl RowConnection {
                 self.latest_failure = Some((insert, answer.clone()));
                 return Ok(Err(answer));
             }
-            let answer = if let Some(column) = row::local_time(rows, &insert.time_columns) {
-                let detail = format!(
-                    "not sent: the time for the column \"{column}\" has no zone; read it with the step `time`, and write `{{time}}`"
-                );
-                Answer::Refused(Refusal::Rejected, detail)
-            } else {
-                match self.execute("", &insert, rows).await? {
+            let answer = match row::by_column(rows, &insert.arrays, &insert.types) {
+                Err((column, why)) => {
+                    let detail = format!("not sent: for the column \"{column}\", {why}");
+                    Answer::Refused(Refusal::Rejected, detail)
+                }
+                Ok(columns) => match self.execute("", &insert, rows, &columns).await? {
                     Ok(skipped) => {
                         let position =
                             |row: &Row| usize::try_from(row.try_get::<_, i64>(0).ok()? - 1).ok();
                         return Ok(Ok(skipped.iter().filter_map(position).collect()));
                     }
                     Err(error) => answer::of_rows(&error, layout, &insert, rows.len())?,
-                }
+                },
             };
             let is_known = read_at.elapsed() < REFUSAL_AGE
                 && (self.latest_failure.as_ref())
@@ -292,7 +291,8 @@ impl RowConnection {
             Err((refusal, detail)) => return Ok(Err(Answer::Refused(refusal, detail))),
         };
         // The planner finds all other reasons, for example a view that takes no rows.
-        match self.execute("EXPLAIN ", &insert, &[]).await? {
+        let columns: Vec<_> = insert.arrays.iter().map(|_| Vec::new()).collect();
+        match self.execute("EXPLAIN ", &insert, &[], &columns).await? {
             Ok(_) => Ok(Ok(Arc::new(insert))),
             Err(error) => answer::of_table(&error).map(Err),
         }
@@ -303,8 +303,8 @@ impl RowConnection {
         prefix: &str,
         insert: &InsertStatement,
         rows: &[&Outgoing],
+        columns: &[row::ColumnValues<'_>],
     ) -> Result<Result<Vec<Row>, Error>, LinkFault> {
-        let columns = row::by_column(rows, &insert.arrays);
         let parameters = columns.iter().zip(&insert.arrays);
         let parameters: Vec<SqlParameter<'_>> = parameters
             .map(|(values, array)| (values as _, array.clone()))

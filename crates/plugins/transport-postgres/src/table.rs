@@ -5,6 +5,7 @@ use tokio_postgres::types::Type;
 use tokio_postgres::{Error, Row};
 
 use crate::binding::quoted;
+use crate::cell::ColumnType;
 use crate::row::RowLayout;
 
 /// The columns of the table `$1`, as [`TableColumn`]s. `$2` is the name of the column with the id.
@@ -66,10 +67,10 @@ pub(crate) struct TableColumn {
 pub(crate) struct InsertStatement {
     pub(crate) sql: String,
     pub(crate) arrays: Vec<Type>,
+    /// The type of each column.
+    pub(crate) types: Vec<ColumnType>,
     /// Whether a row is skipped if the table has its id.
     pub(crate) skips_repeats: bool,
-    /// The columns of the type `timestamptz`.
-    pub(crate) time_columns: Vec<String>,
     /// The unique indexes whose values come from a sequence, and not from the message.
     pub(crate) sequence_indexes: Vec<String>,
 }
@@ -114,7 +115,6 @@ impl InsertStatement {
                 .map(|it| &it.name)
                 .collect(),
         };
-        let times = written.iter().filter(|it| it.base_type == TIME);
         let others = columns
             .iter()
             .filter(|it| !layout.columns.contains(&it.name));
@@ -123,7 +123,10 @@ impl InsertStatement {
         Ok(Self {
             sql: insert_sql(layout, table, &written, &key),
             arrays: written.iter().map(array).collect(),
-            time_columns: times.map(|it| it.name.clone()).collect(),
+            types: written
+                .iter()
+                .map(|it| ColumnType::of(&it.base_type))
+                .collect(),
             skips_repeats: !key.is_empty() && !key_has_default,
             sequence_indexes: others.filter_map(|it| it.sequence_index.clone()).collect(),
         })

@@ -6,9 +6,10 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bridge_core::quantity::show_duration;
+use bridge_core::secrets::quote;
 use bridge_core::{
-    BindingKey, LinkState, Name, Outage, QoS, Quantity, QueueId, Reason, ReasonCode, SourceState,
-    StoreError, StoreUsage, Timestamp, TopicFilter,
+    BindingKey, LinkState, Name, Outage, QoS, Quantity, QueueId, Reason, ReasonCode,
+    RefusedRequests, Source, SourceState, StoreError, StoreUsage, Timestamp, TopicFilter,
 };
 
 use super::trend::BindingTrend;
@@ -708,6 +709,24 @@ impl Symptom {
             _ => store_failing().because(failure),
         }
     }
+}
+
+/// The requests that a source has refused.
+pub(crate) fn refused_requests(session: &Name, source: &dyn Source) -> Option<Symptom> {
+    let RefusedRequests {
+        count,
+        path,
+        reason,
+    } = source.connection().refused_requests()?;
+    let cause = format!(
+        "{count} since the start, the latest for {}, with {reason}",
+        quote(path)
+    );
+    let symptom = Symptom::new(
+        Type::RequestsRefused,
+        format!("source {session} has refused requests"),
+    );
+    Some(symptom.because(cause).of_session(session).counted(count))
 }
 
 /// What is wrong with the durable state of the steps of a route.

@@ -145,6 +145,7 @@ impl Samples {
                     ("too_large", stats.too_large),
                     ("overflow", stats.dropped_overflow),
                     ("qos0_overflow", stats.dropped_qos0),
+                    ("request_refused", stats.refused_requests),
                 ][..],
             ),
             (

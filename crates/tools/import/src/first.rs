@@ -17,6 +17,8 @@ pub struct FirstSettings<'a> {
     pub destination: ServerAccess,
     /// What the topics at the destination begin with.
     pub prefix: Option<&'a TopicPrefix>,
+    /// The time zone of the devices or of the days, for a recipe that has one.
+    pub zone: Option<&'a str>,
 }
 
 /// Where a server is, and how to log in there.

@@ -10,6 +10,8 @@ use crate::yaml::{self, YamlWriter};
 const SAMPLE_ID: &str = "plant-7";
 /// The levels that name the sample site in the topics of a recipe. The last level is the name of the site.
 const SAMPLE_SITES: [&str; 2] = ["plants/7", "erp/line-3"];
+/// The time zone in a recipe whose users have to name their own.
+const SAMPLE_ZONE: &str = "zone: Europe/Berlin";
 /// The name of a gateway in the recipe for a fleet. The ids of that recipe are made of it.
 const GATEWAY: &str = "${GATEWAY}";
 
@@ -24,6 +26,14 @@ pub enum RecipeError {
         "this recipe unpacks the bundles of one plant; add --prefix with the prefix that `init` has printed there"
     )]
     PrefixOfSenderMissing,
+    /// The recipe depends on a time zone, and none is right for everybody.
+    #[error(
+        "this recipe needs the time zone in which your days begin; add --zone, as in --zone Europe/Berlin or --zone UTC"
+    )]
+    ZoneMissing,
+    /// The recipe has no time zone.
+    #[error("this recipe has no time zone; leave out --zone")]
+    NoZone,
     /// There are two URLs, and the recipe has one server.
     #[error("this recipe reads from its destination, so give only one URL")]
     OneServer,
@@ -58,7 +68,7 @@ pub fn recipe_prefix(
 /// The text of `recipe` with the identity and the servers in `settings`, and with its [`recipe_prefix`].
 ///
 /// # Errors
-/// The recipe has no place for one of the settings, or needs a prefix.
+/// The recipe has no place for one of the settings, or needs a prefix or a time zone.
 pub fn from_recipe(recipe: &str, settings: &FirstSettings<'_>) -> Result<String, RecipeError> {
     let prefix = recipe_prefix(recipe, settings.id, settings.prefix)?;
     let site = sample_site(recipe).zip(prefix.as_ref());
@@ -70,6 +80,11 @@ pub fn from_recipe(recipe: &str, settings: &FirstSettings<'_>) -> Result<String,
     let has_login = |server: &ServerAccess| !server.login().is_empty();
     if has_one_server && has_login(&settings.source) && has_login(&settings.destination) {
         return Err(RecipeError::OneLogin);
+    }
+    match settings.zone {
+        None if recipe.contains(SAMPLE_ZONE) => return Err(RecipeError::ZoneMissing),
+        Some(_) if !recipe.contains("zone: ") => return Err(RecipeError::NoZone),
+        _ => {}
     }
     let mut text = String::new();
     let (mut section, mut session) = ("", "");
@@ -87,6 +102,9 @@ pub fn from_recipe(recipe: &str, settings: &FirstSettings<'_>) -> Result<String,
         let mut line = with_own_id(line, settings.id);
         if let Some((sample, prefix)) = site {
             line = line.replace(sample, prefix.levels());
+        }
+        if let Some(zone) = settings.zone {
+            line = with_value(&line, "zone", &yaml::quote(zone));
         }
         if section == "sessions" && !line.trim_start().starts_with('#') {
             if !line.contains("${GATEWAY") {

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bridge_core::{
-    Acknowledge, Delivery, MemoryBudget, MemoryState, Message, Receipt, StateStore, Timestamp,
-    TopicFilter, mqtt_header,
+    Acknowledge, Delivery, MemoryBudget, MemoryState, Message, Receipt, RefusedRequests,
+    StateStore, Timestamp, TopicFilter, mqtt_header,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
@@ -49,6 +49,7 @@ pub(crate) struct InboxState {
     pub(crate) documents: Option<Arc<dyn StateStore>>,
     pub(crate) owned: Vec<TopicFilter>,
     pub(crate) refused: RefusedFilters,
+    pub(crate) refused_requests: Option<RefusedRequests>,
     /// The filters for which this connection has not [reported](SourceInbox::report_subscription) yet.
     pub(crate) unreported: Vec<TopicFilter>,
     /// The refusals that were reported. They become `refused` when no filter is unreported.
@@ -127,6 +128,17 @@ impl SourceInbox {
         {
             warn!(event = "subscription_refused", session = %health.settings.name, %filter, reason, "the bridge cannot read this filter; it reads the others, and asks again");
         }
+    }
+
+    /// The receiver is a server, and has refused the request of a client to `path`. The bridge counts that, and shows
+    /// the latest one in a condition.
+    pub fn refused_request(&self, path: &str, reason: String) {
+        self.0.health.count(|it| it.refused_requests += 1);
+        self.state().refused_requests = Some(RefusedRequests {
+            count: self.0.health.counts().refused_requests,
+            path: format!("{path:.200}"),
+            reason,
+        });
     }
 
     /// Like [`SourceInbox::subscribed`], for a receiver that reads each filter by itself. `refusal` has

@@ -44,13 +44,17 @@ pub(super) fn notes(config: &Config) -> Vec<String> {
         .collect()
 }
 
-/// Whether a step could recognise a repeated reading by its own time, but is not told to drop it.
+/// Whether a step could recognise a repeated reading by its own time, but is told to count it.
 fn counts_duplicates(route: &RouteSpec) -> bool {
     route.bindings.iter().any(|binding| {
         let mut timed = route
             .steps_of(binding)
             .skip_while(|it| it.id.kind() != "time");
         let first = timed.find(|it| ["aggregate", "alarm"].contains(&it.id.kind()));
-        first.is_some_and(|it| it.settings.get("duplicates").is_none_or(|it| it != "drop"))
+        first.is_some_and(|it| {
+            it.settings
+                .get("duplicates")
+                .is_some_and(|it| it == "count")
+        })
     })
 }

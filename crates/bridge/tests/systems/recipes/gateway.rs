@@ -341,9 +341,9 @@ async fn i42_a_device_keeps_its_own_time_while_the_clock_is_behind() {
     let reading = |time, power| format!(r#"{{"Time":"2026-07-15T{time}","Power":{power}}}"#);
     let topic = "tele/plug/SENSOR";
     let (gateway, plant, database, influx) =
-        device_recipe("tasmota", (topic, &reading("09:00:00", 1))).await;
+        device_recipe("tasmota", (topic, &reading("08:00:00", 1))).await;
 
-    publish(&plant, &[(topic, reading("12:00:00", 2))]).await;
+    publish(&plant, &[(topic, reading("11:00:00", 2))]).await;
 
     until_rows(&database, LATEST, "2|10").await;
     wait_until("the point has the time of the device", TIMEOUT, || {
@@ -408,6 +408,35 @@ async fn i42_times_of_arrival_are_corrected_in_the_queue_in_a_search_and_by_the_
             .success()
     );
     gateway.until_without("clock").await;
+}
+
+/// Field case 275.
+#[tokio::test]
+async fn i42_no_point_with_a_wrong_time_leaves_after_the_clock_is_corrected() {
+    let topic = "garage/sensor/power/state";
+    let (gateway, plant, _database, influx) = device_recipe("esphome", (topic, "1")).await;
+    gateway
+        .recipe
+        .command("bindings pause readings/history")
+        .await;
+    publish(&plant, &[(topic, "2")]).await;
+    gateway.recipe.settled("readings", "latest", 1, 0).await;
+
+    gateway.clock.jump(6 * HOUR);
+    until_status(&gateway.recipe.installation, "clock_corrected").await;
+    gateway
+        .recipe
+        .command("bindings resume readings/history")
+        .await;
+    until_status(&gateway.recipe.installation, "step_failed").await;
+    assert!(
+        gateway
+            .follow_advice("readings/history")
+            .await
+            .status
+            .success()
+    );
+    assert_eq!(hours_of(&influx, "2"), [10]);
 }
 
 #[tokio::test]

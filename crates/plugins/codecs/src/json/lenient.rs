@@ -20,12 +20,23 @@ pub fn repair(payload: &[u8]) -> Result<String, JsonError> {
     check_size(payload)?;
     let mut text = String::with_capacity(payload.len());
     for chunk in payload.utf8_chunks() {
+        // In Latin-1, these are control characters.
+        if chunk.invalid().iter().any(|byte| *byte < 0xa0) {
+            return Err(JsonError::NotText);
+        }
         text.push_str(chunk.valid());
         text.extend(chunk.invalid().iter().copied().map(char::from));
     }
     let mut rest = text.trim_start_matches('\u{feff}').trim_start();
     rest = rest.trim_end_matches(|it: char| it == '\0' || it.is_whitespace());
+    // UTF-16 has a NUL beside each letter of ASCII.
+    if rest.contains('\0') || rest.starts_with("ÿþ") || rest.starts_with("þÿ") {
+        return Err(JsonError::NotText);
+    }
     if !rest.starts_with(['{', '[', '"', '\'']) {
+        if rest.contains(|it: char| it.is_control() && !it.is_whitespace()) {
+            return Err(JsonError::NotText);
+        }
         return Ok(literal(rest).unwrap_or_else(|| rest.to_owned()));
     }
     let mut json = String::with_capacity(rest.len());
@@ -121,6 +132,29 @@ mod tests {
             (b"21 \xb0C\0", "21 °C"),
         ] {
             assert_eq!(repair(payload).unwrap(), expected);
+        }
+    }
+
+    #[test]
+    fn i43_another_encoding_and_binary_data_are_not_garbled() {
+        for text in [r#"{"t":21}"#, "\u{feff}{\"t\":21}", "ON", "\u{feff}温度"] {
+            for bytes in [u16::to_le_bytes, u16::to_be_bytes] {
+                let payload: Vec<_> = text.encode_utf16().flat_map(bytes).collect();
+                assert!(
+                    matches!(repair(&payload), Err(JsonError::NotText)),
+                    "{payload:?}"
+                );
+            }
+        }
+        for payload in [
+            &b"{\"price\":\"5 \x80\"}"[..],
+            b"\x1f\x8b\x08",
+            b"\xa1\x61t\x15",
+        ] {
+            assert!(
+                matches!(repair(payload), Err(JsonError::NotText)),
+                "{payload:?}"
+            );
         }
     }
 

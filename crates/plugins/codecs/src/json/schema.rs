@@ -3,6 +3,7 @@
 use std::fmt;
 
 use boon::{Compiler, ErrorKind, SchemaIndex, Schemas, SchemeUrlLoader};
+use percent_encoding::percent_decode_str;
 use serde_json::Value;
 
 use super::{JsonError, check_size};
@@ -39,6 +40,7 @@ impl JsonValidator {
                     .replace(LOCATION, ""),
             )
         };
+        let schema = without_byte_order_mark(schema);
         let schema = serde_json::from_slice(schema).map_err(|error| invalid(&error))?;
         check_bounds(&schema, &schema, 0, &mut 0).map_err(|why| invalid(&why))?;
         let (mut compiler, mut schemas) = (Compiler::new(), Schemas::new());
@@ -59,7 +61,7 @@ impl JsonValidator {
     /// The payload is not JSON, has more than 1 MiB or 10,000 values, or breaks a rule. The error names the first one.
     pub fn check(&self, payload: &[u8]) -> Result<(), JsonError> {
         check_size(payload)?;
-        let value: Value = serde_json::from_slice(payload)?;
+        let value: Value = serde_json::from_slice(without_byte_order_mark(payload))?;
         if count(&value) > MAX_VALUES {
             return Err(JsonError::TooManyValues);
         }
@@ -114,7 +116,8 @@ fn check_bounds(
                     ("$ref", Some(target)) => {
                         let target = target
                             .strip_prefix('#')
-                            .and_then(|pointer| root.pointer(pointer));
+                            .and_then(|pointer| percent_decode_str(pointer).decode_utf8().ok())
+                            .and_then(|pointer| root.pointer(&pointer));
                         check(target.ok_or(
                             "a `$ref` has to name a place in this file, such as #/$defs/reading",
                         )?)
@@ -126,6 +129,10 @@ fn check_bounds(
         }
         _ => Ok(()),
     }
+}
+
+fn without_byte_order_mark(json: &[u8]) -> &[u8] {
+    json.strip_prefix("\u{feff}".as_bytes()).unwrap_or(json)
 }
 
 fn count(value: &Value) -> usize {
@@ -159,6 +166,14 @@ mod tests {
         );
         assert!(error(r#"{"t": 1, "at": "4711"}"#).ends_with("/properties/at/format"));
         assert!(error(&"[".repeat(100_000)).contains("not JSON"));
+    }
+
+    #[test]
+    fn a_schema_may_have_a_byte_order_mark_and_percent_encoded_references() {
+        let schema = r##"{"items": {"$ref": "#/$defs/a%20%3Cb%3E"}, "$defs": {"a <b>": {"type": "number"}}}"##;
+        let validator = JsonValidator::new(format!("\u{feff}{schema}").as_bytes()).unwrap();
+        validator.check("\u{feff}[1]".as_bytes()).unwrap();
+        assert!(validator.check(b"[true]").is_err());
     }
 
     #[test]

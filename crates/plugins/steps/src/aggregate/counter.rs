@@ -4,6 +4,7 @@
 //! |---|---|
 //! | 9001, (0), 9003 | is an outlier: its neighbours are in order, and it is not between them |
 //! | 9001, (2), 3 | is a reset, which the next reading has confirmed |
+//! | 9001, 0, 0, (9003) | undoes the reset: the counter is back at its old count |
 //! | 9001, (2) | does not count yet |
 //! | 9001, (9500) | counts until the next reading shows that it is an outlier |
 //!
@@ -24,6 +25,10 @@ const RECENT: usize = 32;
 const MAX_OUTLIERS_IN_A_ROW: usize = 2;
 /// A part of an increase has this many decimals, or as many as the increase has.
 const PART_DECIMALS: i64 = 3;
+
+/// The flags of a stored reading.
+const HAS_SUMMARY: u8 = 1;
+const HAS_OLD_COUNT: u8 = 2;
 
 /// What has happened to a counter in a period.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -47,6 +52,16 @@ struct CounterReading {
     point: Point,
     /// The increase since the reading before, if the readings between the two were removed. Both count for certain.
     summary: Option<Increase>,
+    /// [`CurvePoint::old_count`], if the readings before this one were removed.
+    old_count: Option<OldCount>,
+}
+
+/// The count before a fall, for as long as the counter has stayed near 0, and so may still return.
+#[derive(Debug, Clone)]
+struct OldCount {
+    count: BigDecimal,
+    /// What a return takes back.
+    counted_since: Increase,
 }
 
 /// The increase of a [`CounterHistory`] over time, counted from the end of its final windows.
@@ -59,6 +74,7 @@ struct CurvePoint {
     time: EventTime,
     counts: bool,
     total: Increase,
+    old_count: Option<OldCount>,
 }
 
 // === impl Increase ===
@@ -71,6 +87,25 @@ impl Increase {
             resets: is_reset.into(),
             outliers: 0,
         }
+    }
+
+    /// The increase from `from` to `to`, which takes the reset back if the counter returns to its `old_count`.
+    /// Changes that count.
+    fn step(from: &BigDecimal, to: &BigDecimal, old_count: &mut Option<OldCount>) -> Self {
+        if let Some(old) = old_count.take_if(|old| old.count <= *to && *to < &old.count * 2) {
+            let mut whole = Self::between(&old.count, to);
+            whole.outliers = old.counted_since.resets.min(1);
+            return &whole - &old.counted_since;
+        }
+        let increase = Self::between(from, to);
+        if increase.resets > 0 {
+            old_count.get_or_insert_with(|| OldCount::new(from));
+        }
+        old_count.take_if(|old| to * 10 > old.count);
+        if let Some(old) = old_count {
+            old.counted_since += &increase;
+        }
+        increase
     }
 
     pub(super) fn encode(&self, out: &mut Vec<u8>) {
@@ -108,6 +143,29 @@ impl Sub for &Increase {
     }
 }
 
+// === impl OldCount ===
+
+impl OldCount {
+    fn new(count: &BigDecimal) -> Self {
+        Self {
+            count: count.clone(),
+            counted_since: Increase::default(),
+        }
+    }
+
+    fn encode(&self, out: &mut Vec<u8>) {
+        put_decimal(out, &self.count);
+        self.counted_since.encode(out);
+    }
+
+    fn decode(from: &mut ByteReader<'_>) -> Result<Self, DecodeError> {
+        Ok(Self {
+            count: decimal(from)?,
+            counted_since: Increase::decode(from)?,
+        })
+    }
+}
+
 // === impl CounterHistory ===
 
 impl CounterHistory {
@@ -121,7 +179,11 @@ impl CounterHistory {
 
     /// Adds the newest reading. With a `summary`, it follows readings that are not known any more.
     pub(super) fn append(&mut self, point: Point, summary: Option<Increase>) {
-        self.readings.push(CounterReading { point, summary });
+        self.readings.push(CounterReading {
+            point,
+            summary,
+            old_count: None,
+        });
     }
 
     pub(super) fn latest(&self) -> Option<EventTime> {
@@ -156,16 +218,21 @@ impl CounterHistory {
                 return;
             }
         }
-        let summary = None;
-        self.readings
-            .insert(index, CounterReading { point, summary });
+        let reading = CounterReading {
+            point,
+            summary: None,
+            old_count: None,
+        };
+        self.readings.insert(index, reading);
     }
 
     pub(super) fn curve(&self) -> Curve {
         let mut total = self.base.clone().unwrap_or_default();
         let (mut counted, mut before, mut skipped) = (None, None, 0);
         let mut points = Vec::with_capacity(self.readings.len());
-        for (index, CounterReading { point, summary }) in self.readings.iter().enumerate() {
+        let mut old_count = None;
+        for (index, reading) in self.readings.iter().enumerate() {
+            let CounterReading { point, summary, .. } = reading;
             let (value, next) = (&point.value, self.readings.get(index + 1));
             let is_certain = summary.is_some()
                 || next.is_some_and(|it| it.summary.is_some())
@@ -190,10 +257,19 @@ impl CounterHistory {
             };
             let counts = is_certain || !is_left_out;
             match (counts, summary, counted) {
+                // The first reading seems false, but the counter may return to it.
+                (false, _, None) if index == 0 && next.is_some() => {
+                    total.outliers += 1;
+                    old_count = Some(OldCount::new(value));
+                }
                 (false, ..) => total.outliers += i64::from(next.is_some()),
-                (true, Some(summary), _) => total += summary,
-                (true, None, Some(from)) => total += &Increase::between(from, value),
-                (true, None, None) => {}
+                (true, Some(summary), _) => {
+                    total += summary;
+                    old_count.clone_from(&reading.old_count);
+                }
+                (true, None, Some(from)) => total += &Increase::step(from, value, &mut old_count),
+                (true, None, None) if index == 0 => old_count.clone_from(&reading.old_count),
+                (true, None, None) => drop(old_count.take_if(|old| value * 10 > old.count)),
             }
             (counted, skipped) = if counts {
                 (Some(value), 0)
@@ -205,6 +281,7 @@ impl CounterHistory {
                 time: point.time,
                 counts,
                 total: total.clone(),
+                old_count: old_count.clone(),
             });
         }
         Curve(points)
@@ -231,6 +308,7 @@ impl CounterHistory {
                 && let Some(reading) = self.readings.get_mut(last).filter(|_| last > first + 1)
             {
                 reading.summary = Some(&to.total - &from.total);
+                reading.old_count.clone_from(&to.old_count);
                 self.readings.drain(first + 1..last);
             }
         }
@@ -243,37 +321,50 @@ impl CounterHistory {
             self.readings.drain(..first);
             if let Some(reading) = self.readings.first_mut() {
                 reading.summary = None;
+                reading.old_count.clone_from(&point.old_count);
             }
         }
     }
 
     pub(super) fn encode(&self, out: &mut Vec<u8>) {
-        let put_optional = |out: &mut Vec<u8>, increase: &Option<Increase>| {
-            out.push(increase.is_some().into());
-            if let Some(increase) = increase {
-                increase.encode(out);
-            }
-        };
-        put_optional(out, &self.base);
+        out.push(self.base.is_some().into());
+        if let Some(base) = &self.base {
+            base.encode(out);
+        }
         put_varint(out, self.readings.len() as u64);
         for reading in &self.readings {
             reading.point.encode(out);
-            put_optional(out, &reading.summary);
+            out.push(
+                (u8::from(reading.summary.is_some()) * HAS_SUMMARY)
+                    | (u8::from(reading.old_count.is_some()) * HAS_OLD_COUNT),
+            );
+            if let Some(summary) = &reading.summary {
+                summary.encode(out);
+            }
+            if let Some(old_count) = &reading.old_count {
+                old_count.encode(out);
+            }
         }
     }
 
     pub(super) fn decode(from: &mut ByteReader<'_>) -> Result<Self, DecodeError> {
-        let optional = |from: &mut ByteReader<'_>| {
-            (from.u8()? != 0)
-                .then(|| Increase::decode(from))
-                .transpose()
-        };
-        let (base, readings) = (optional(from)?, Vec::new());
-        let mut counter = Self { base, readings };
+        let base = (from.u8()? != 0)
+            .then(|| Increase::decode(from))
+            .transpose()?;
+        let mut readings = Vec::new();
         for _ in 0..from.varint()? {
-            counter.append(Point::decode(from)?, optional(from)?);
+            let (point, flags) = (Point::decode(from)?, from.u8()?);
+            readings.push(CounterReading {
+                point,
+                summary: (flags & HAS_SUMMARY != 0)
+                    .then(|| Increase::decode(from))
+                    .transpose()?,
+                old_count: (flags & HAS_OLD_COUNT != 0)
+                    .then(|| OldCount::decode(from))
+                    .transpose()?,
+            });
         }
-        Ok(counter)
+        Ok(Self { base, readings })
     }
 }
 

@@ -4,6 +4,7 @@
 //! (`env`, `now`, `input`, `halt`, `debug`). Written here are the functions that jaq has only for its own
 //! value type, that do work which that type cannot see, or that differ from those of jq.
 
+use std::cmp::Ordering;
 use std::sync::LazyLock;
 
 use data_encoding::{BASE64, BASE64_NOPAD};
@@ -18,9 +19,9 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
 use super::lookup::lookup;
 use super::order::compare;
 use super::regex::{SearchParts, search};
-use super::rewrite::PAYLOAD;
+use super::rewrite::{ORDERS, PAYLOAD};
 use super::value::{Metered, MeteredJq, error};
-use super::{paths, time};
+use super::{comparison, paths, time};
 use crate::failure::{Failure, MAX_DIGITS};
 use crate::guard::{self, charge, charge_bytes, stop};
 use crate::json;
@@ -32,7 +33,7 @@ const ALLOWED: &str = "
     repeat recurse while until first last isempty all any path map
     keys keys_unsorted key_values to_entries
     add sort sort_by group_by unique unique_by
-    min max min_by max_by min_by_or_empty max_by_or_empty abs floor round ceil
+    min_by_or_empty max_by_or_empty abs floor round ceil
     split explode utf8bytelength ascii_downcase ascii_upcase
     startswith endswith ltrimstr rtrimstr trim ltrim rtrim
     match capture capture_of_match splits fromdate";
@@ -107,6 +108,10 @@ const OURS: &[(&str, usize, RunPtr<MeteredJq>)] = &[
         let value = guard::payload().map_or(Ok(Val::Null), |it| json::payload_value(&it));
         bome(Ok(Metered(value.unwrap_or_else(|failure| stop(failure)))))
     }),
+    (ORDERS[0], 2, |cv| ordered(cv, Ordering::is_lt)),
+    (ORDERS[1], 2, |cv| ordered(cv, Ordering::is_le)),
+    (ORDERS[2], 2, |cv| ordered(cv, Ordering::is_gt)),
+    (ORDERS[3], 2, |cv| ordered(cv, Ordering::is_ge)),
     ("type", 0, |cv| {
         bome(Ok(Metered(Val::utf8_str(type_of(&cv.1.0)))))
     }),
@@ -210,6 +215,12 @@ const fn type_of(value: &Val) -> &'static str {
         Val::Arr(_) => "array",
         Val::Obj(_) => "object",
     }
+}
+
+/// The right operand is the first argument.
+fn ordered(mut cv: Cv<'_, MeteredJq>, test: fn(Ordering) -> bool) -> ValXs<'_, Metered> {
+    let (left, right) = (cv.0.pop_var(), cv.0.pop_var());
+    bome(comparison::holds(&left.0, &right.0, test))
 }
 
 fn is_type<'a>(cv: Cv<'a, MeteredJq>, name: &str) -> ValXs<'a, Metered> {

@@ -15,7 +15,7 @@ use jaq_json::{Num, Val};
 
 use super::builtins::{DEFINITIONS, functions};
 use super::conditions;
-use super::rewrite::{UnboundedPath, looked_up, read_payload_lazily, rewrite};
+use super::rewrite::{UnboundedPath, looked_up, looked_up_columns, read_payload_lazily, rewrite};
 use super::value::{Metered, MeteredJq, MeteredTerms};
 use crate::failure::{Failure, MAX_BYTES, MAX_DEPTH};
 use crate::guard;
@@ -172,6 +172,17 @@ pub(crate) fn table_names(source: &str) -> BTreeSet<String> {
     })
 }
 
+/// The tables that `source` reads, each with a column that it takes from the row.
+pub(crate) fn table_columns(source: &str) -> Vec<(&str, &str)> {
+    if !source.contains("lookup") || source.len() > MAX_SOURCE_BYTES {
+        return Vec::new();
+    }
+    stacker::grow(COMPILER_STACK, || {
+        let term = load::parse(source, |parser| parser.term());
+        looked_up_columns(&mut term.unwrap_or_default())
+    })
+}
+
 fn failure(exception: Exn<'_, Metered>) -> Failure {
     let message = exception.get_err().ok();
     let message = message.map(|error| error.into_val().into_string());
@@ -197,6 +208,8 @@ fn compile(
     let mut body =
         load::parse(source, |parser| parser.term()).ok_or_else(|| syntax_error(source, None))?;
     conditions::check(&mut body, is_condition)?;
+    // An unknown name is the better hint, so this error has to wait.
+    let result = is_condition.then(|| conditions::check_result(&body));
     if looked_up(&mut body).contains(&None) {
         return Err(InvalidStep::new(
             "`lookup` needs the name of a table in double quotes, and a key",
@@ -225,7 +238,7 @@ fn compile(
             .with_global_vars(variables.iter().map(|(name, _)| *name))
             .compile(modules);
         let files = match compiled {
-            Ok(filter) => return Ok(filter),
+            Ok(filter) => return result.transpose().map(|_| filter),
             Err(files) => files,
         };
         let known = needed.len();

@@ -5,7 +5,7 @@ use std::mem::take;
 
 use jaq_core::load::lex::StrPart;
 use jaq_core::load::parse::{BinaryOp, Pattern, Term};
-use jaq_core::ops::Math;
+use jaq_core::ops::{Cmp, Math};
 use jaq_core::path::{Opt, Part};
 
 use crate::failure::MAX_DEPTH;
@@ -14,6 +14,8 @@ use crate::failure::MAX_DEPTH;
 const RIGHT: &str = "$ right";
 /// The function that parses the payload. The name has a space, so that no user can call it.
 pub(super) const PAYLOAD: &str = " payload";
+/// The functions in place of `<`, `<=`, `>` and `>=`. Their first argument is the right operand.
+pub(super) const ORDERS: [&str; 4] = [" <", " <=", " >", " >="];
 /// jaq keeps a path as a linked list, whose drop needs stack for each part.
 const MAX_PATH_PARTS: usize = 8 * MAX_DEPTH;
 /// The functions whose first argument is a path.
@@ -56,6 +58,7 @@ pub(super) fn rewrite(term: &mut ParsedTerm<'_>) -> Result<(), UnboundedPath> {
 pub(super) fn read_payload_lazily(term: &mut ParsedTerm<'_>) {
     let reads_input = match term {
         Term::Call("true" | "false" | "null" | "empty" | "lookup", _) => false,
+        Term::Call(name, _) if ORDERS.contains(name) => false,
         // A pattern may have expressions for names, which read the value that it takes apart.
         Term::BinOp(_, BinaryOp::Pipe(Some(pattern)), _) => has_names(pattern),
         Term::Fold(_, items, pattern, arguments) => {
@@ -98,14 +101,45 @@ pub(super) fn looked_up<'s>(term: &mut ParsedTerm<'s>) -> Vec<Option<&'s str>> {
     let mut names: Vec<_> = children(term).into_iter().flat_map(looked_up).collect();
     if let Term::Call("lookup", arguments) = term {
         names.push(match arguments.as_slice() {
-            [Term::Str(None, parts), _] => match parts.as_slice() {
-                [StrPart::Str(name)] => Some(*name),
-                _ => None,
-            },
+            [table, _] => plain_string(table),
             _ => None,
         });
     }
     names
+}
+
+/// The table and the column of each `lookup("table"; key).column` in `term`, also with a `|` in between.
+pub(super) fn looked_up_columns<'s>(term: &mut ParsedTerm<'s>) -> Vec<(&'s str, &'s str)> {
+    let mut found: Vec<_> = children(term)
+        .into_iter()
+        .flat_map(looked_up_columns)
+        .collect();
+    let (row, path) = match &*term {
+        Term::Path(row, path) => (row, path),
+        Term::BinOp(row, BinaryOp::Pipe(None), next) => match &**next {
+            Term::Path(start, path) if matches!(**start, Term::Id) => (row, path),
+            _ => return found,
+        },
+        _ => return found,
+    };
+    if let Term::Call("lookup", arguments) = &**row
+        && let Some(table) = arguments.first().and_then(plain_string)
+        && let Some((Part::Index(index), _)) = path.0.first()
+        && let Some(column) = plain_string(index)
+    {
+        found.push((table, column));
+    }
+    found
+}
+
+fn plain_string<'s>(term: &ParsedTerm<'s>) -> Option<&'s str> {
+    match term {
+        Term::Str(None, parts) => match parts.as_slice() {
+            [StrPart::Str(text)] => Some(text),
+            _ => None,
+        },
+        _ => None,
+    }
 }
 
 fn check_path(term: &ParsedTerm<'_>) -> Result<(), UnboundedPath> {
@@ -135,6 +169,10 @@ fn binary<'s>(
         BinaryOp::UpdateMath(math) => modify(left, with_right(BinaryOp::Math(math), Term::Id)),
         BinaryOp::UpdateAlt => modify(left, with_right(BinaryOp::Alt, Term::Id)),
         // In jq, the outputs of the right side are the outer loop.
+        BinaryOp::Cmp(Cmp::Lt) => return Term::Call(ORDERS[0], vec![right, left]),
+        BinaryOp::Cmp(Cmp::Le) => return Term::Call(ORDERS[1], vec![right, left]),
+        BinaryOp::Cmp(Cmp::Gt) => return Term::Call(ORDERS[2], vec![right, left]),
+        BinaryOp::Cmp(Cmp::Ge) => return Term::Call(ORDERS[3], vec![right, left]),
         BinaryOp::Math(_) | BinaryOp::Cmp(_) if !is_single(&left) && !is_single(&right) => {
             with_right(op, left)
         }
@@ -145,7 +183,7 @@ fn binary<'s>(
 }
 
 /// Whether `term` surely has exactly one output, unless it fails.
-fn is_single(term: &ParsedTerm<'_>) -> bool {
+pub(super) fn is_single(term: &ParsedTerm<'_>) -> bool {
     match term {
         Term::Id | Term::Num(_) | Term::Var(_) | Term::Arr(_) => true,
         Term::Str(_, parts) => parts.iter().all(is_single_part),

@@ -10,10 +10,16 @@ const TIME: &str = "time: '.[0]'";
 /// Runs the steps on readings that arrive at the start. Each has its seconds before that, and its value.
 #[track_caller]
 fn of_readings(steps: &str, readings: &[(i64, &str)], expected: &[&str]) {
+    with_readings(&format!("{TIME}, {steps}"), readings, expected);
+}
+
+/// The same for steps that read the time themselves.
+#[track_caller]
+fn with_readings(steps: &str, readings: &[(i64, &str)], expected: &[&str]) {
     let message = |(ago, value): &(i64, &str)| format!("payload: '[{}, {value}]'", START - ago);
     let messages: Vec<_> = readings.iter().map(message).collect();
     let messages: Vec<_> = messages.iter().map(String::as_str).collect();
-    gives(&format!("{TIME}, {steps}"), &messages, expected);
+    gives(steps, &messages, expected);
 }
 
 #[test]
@@ -47,19 +53,86 @@ fn a_reading_beyond_the_lateness_follows_the_policy_and_spoils_no_window() {
 #[test]
 fn i38_a_clock_that_is_ahead_makes_no_right_reading_late() {
     let steps = "aggregate: { every: 1m, value: '.[1]' }, transform: .sum";
-    // Nine minutes may be true. The reading from six hours ahead counts at its arrival.
+    // Nine minutes may be true, and six hours are not.
     let readings = [(30, "1"), (-540, "2"), (20, "4"), (-6 * 3_600, "8")];
-    of_readings(steps, &readings, &["1", "5", "8", "2"]);
+    of_readings(steps, &readings, &["1", "5", "step_failed", "2"]);
 }
 
 #[test]
 fn i38_one_wrong_clock_does_not_make_the_rest_of_a_backlog_late() {
     let readings = [(7_200, "1"), (START, "2"), (7_190, "4"), (7_000, "8")];
-    let steps = "aggregate: { every: 1m, value: '.[1]' }, transform: .sum";
-    of_readings(steps, &readings, &["1", "5", "8", "2"]);
+    let steps = "time: { from: '.[0]', on_wrong_clock: use_arrival }, aggregate: { every: 1m, value: '.[1]' }, transform: .sum";
+    with_readings(steps, &readings, &["1", "5", "8", "2"]);
     // The bridge has never seen this key with a right clock.
     let readings = [(START, "1"), (START, "2"), (7_190, "4"), (7_000, "8")];
-    of_readings(steps, &readings, &["4", "8", "3"]);
+    with_readings(steps, &readings, &["4", "8", "3"]);
+}
+
+/// Field case 274.
+#[test]
+fn i43_a_reading_with_a_wrong_time_is_in_no_window_but_may_be_forwarded() {
+    let readings = [(START, "136"), (2, "20")];
+    let steps = "transform: '{v: .[1]}', aggregate: { every: 1m, value: .v }, transform: .mean";
+    of_readings(steps, &readings, &["step_failed", "20"]);
+    of_readings("transform: '.[1]'", &readings, &["136", "20"]);
+}
+
+/// Field case 273.
+#[test]
+fn i43_a_reading_that_a_gateway_has_repeated_counts_once() {
+    let steps = "aggregate: { every: 1m, value: '.[1]' }, transform: .sum";
+    of_readings(steps, &[(3, "1"), (2, "1"), (3, "1"), (2, "1")], &["2"]);
+}
+
+/// Field case 272.
+#[test]
+fn i43_a_reset_is_undone_if_the_counter_returns_to_its_old_count() {
+    let steps =
+        "aggregate: { every: 1h, value: '.[1]', kind: counter }, transform: '[.increase, .resets]'";
+    for (values, expected) in [
+        (
+            &["9000", "9001", "0", "0", "9003", "9004", "9005"][..],
+            "'[5, 0]'",
+        ),
+        (&["9000", "9001", "0", "0.5", "1", "9003"], "'[3, 0]'"),
+        (&[&["9000"][..], &["0"; 80], &["9005"]].concat(), "'[5, 0]'"),
+        // A counter of one day passes the count of the day before.
+        (&["9", "10", "0", "0.5", "5", "11"], "'[12, 1]'"),
+    ] {
+        let readings: Vec<_> = (1..=900).rev().zip(values.iter().copied()).collect();
+        of_readings(steps, &readings, &[expected]);
+    }
+}
+
+/// Field case 279.
+#[test]
+fn i43_a_reading_without_its_value_clears_no_alarm() {
+    for clear in ["", ", clear: '.[1] < 75'"] {
+        let steps = format!("alarm: {{ raise: '.[1] > 80'{clear} }}, transform: .state");
+        of_readings(&steps, &[(3, "90"), (2, "null")], &["raised"]);
+        of_readings(
+            &steps,
+            &[(3, "90"), (2, "null"), (1, "70")],
+            &["raised", "cleared"],
+        );
+    }
+}
+
+#[test]
+fn a_deadline_is_read_in_any_unit_and_drops_what_comes_after_it() {
+    let times = [
+        format!("{}", START - 1),
+        format!("{}000", START - 1),
+        format!("{}000", START + 60),
+        "\"2026-01-01T00:01:00Z\"".to_owned(),
+    ];
+    let messages = times.map(|time| format!("payload: '[{time}]'"));
+    let messages = messages.each_ref().map(String::as_str);
+    gives(
+        "deadline: '.[0]', transform: '.[0] | type'",
+        &messages,
+        &["number", "string"],
+    );
 }
 
 #[test]
@@ -180,7 +253,8 @@ fn i38_a_backlog_of_a_slow_device_keeps_its_interval_in_the_repeated_hour() {
 #[test]
 fn check_warns_of_a_counter_whose_wrong_clocks_get_the_time_of_arrival() {
     for (time, is_warned) in [
-        (".t", true),
+        ("{ from: .t, on_wrong_clock: use_arrival }", true),
+        (".t", false),
         ("$received", false),
         ("{ from: .t, on_wrong_clock: dead_letter }", false),
     ] {
@@ -363,8 +437,8 @@ fn check_says_what_a_power_cut_costs_with_a_broker_on_the_same_machine() {
         let steps = format!("steps: [time: $received, aggregate: {{ every: 1m, value: . {more}}}]");
         check(&steps, "session: cloud", &test(&["payload: 1"], &["{}"]))
     };
-    assert!(output("").contains("`duplicates: drop`"));
-    assert!(!output(", duplicates: drop").contains("`duplicates: drop`"));
+    assert!(output(", duplicates: count").contains("`duplicates: drop`"));
+    assert!(!output("").contains("`duplicates: drop`"));
 }
 
 #[test]

@@ -24,8 +24,64 @@ fn a_filter_passes_the_bytes_unchanged_or_drops_them() {
 #[test]
 fn a_filter_needs_exactly_one_boolean() {
     assert_fails(filter(".on").run("{}"), "gave null, not true or false");
-    assert_fails(filter("select(.on)").run("{}"), "no output");
+    assert_fails(filter(".[] > 1").run("[]"), "no output");
     assert_fails(filter(".[] > 1").run("[1,2]"), "more than one output");
+}
+
+#[test]
+fn i43_an_order_with_a_missing_value_is_false_and_one_of_two_types_is_an_error() {
+    for source in [
+        ".t > 80",
+        ".t < 80",
+        ".t >= .u",
+        "80 <= .t",
+        "(-1 | sqrt) < 1",
+        "infinite > 1",
+    ] {
+        assert!(!filter(source).passes("t", "{}"), "{source}");
+    }
+    for source in [
+        ".t > 80",
+        "80 <= .t",
+        "[.t, 100] | min > 0",
+        "[.] + [{t: 1}] | max_by(.t).t > 0",
+    ] {
+        assert_fails(filter(source).run(r#"{"t":"20"}"#), "cannot order");
+    }
+    assert!(filter(r#".t < "b" and ([null, 5, 7] | min) == 5"#).passes("t", r#"{"t":"a"}"#));
+}
+
+#[test]
+fn nan_and_infinity_are_null() {
+    let output = transform("[(-1 | sqrt), (0 | log), 1e308 * 10]").run("0");
+    assert_eq!(output.unwrap(), ["[null,null,null]"]);
+}
+
+#[test]
+fn a_condition_that_never_gives_one_boolean_is_refused() {
+    for (source, words) in [
+        (".temp > 1,5", "decimal point"),
+        (".a == 1, .b == 2", "`and`"),
+        (".x | .a, .b", "`and`"),
+        ("select(.temp > 80)", "without `select`"),
+        (".items | length", "compare the value"),
+        (".temp - 80", "compare the value"),
+        ("$topic", "compare the value"),
+        (r#""true""#, "compare the value"),
+        (r#"if .a then "yes" else 0 end"#, "compare the value"),
+    ] {
+        let refusal = Filter::new(jq(source)).unwrap_err();
+        assert!(refusal.remedy.contains(words), "{source}: {refusal:?}");
+    }
+    for source in [
+        ".on",
+        ".on // 0",
+        ".a[]?, .b[]?",
+        ".on as $on | $on",
+        "(.a, .b) | select(. != null) | . > 1",
+    ] {
+        assert!(Filter::new(jq(source)).is_ok(), "{source}");
+    }
 }
 
 #[test]
@@ -98,8 +154,7 @@ fn a_plain_text_is_a_string_and_damaged_json_is_a_failure() {
 #[test]
 fn an_output_is_always_json_or_a_text() {
     assert_fails(transform("{a: (1 / .)}").run("0"), "divide by zero");
-    assert_fails(transform("{a: log}").run("0"), "infinite");
-    assert_fails(transform("\"v=\\(nan)\"").run("0"), "NaN");
+    assert_eq!(transform("\"v=\\(nan)\"").run("0").unwrap(), ["v=null"]);
     assert_fails(transform("{(.): 1}").run("1"), "name of a field");
     assert_fails(transform(".[1] = 1").run("{}"), "cannot index");
     assert_fails(transform("[@base64d]").run("/w=="), "not UTF-8");

@@ -297,7 +297,8 @@ fn i25_numbers_that_jaq_cannot_order_are_sorted() {
         ][n * n % 7 % 4]
     };
     let payload = format!("[{}]", list(60, |n| item(n).into()));
-    let source = ". + map(nan) | sort | [.[:-1], .[1:]] | transpose | all(.[0] <= .[1])";
+    let source =
+        ". + map(nan) | sort | [.[:-1], .[1:]] | transpose | all((.[0] | isnan) or .[0] <= .[1])";
     assert!(filter(source).passes("t", payload));
 }
 

@@ -14,14 +14,14 @@ use crate::chain::{TestChain, jq, transform};
 const EXPRESSIONS: &str = r#"
     P¦P¦P¦P¦V¦V¦V¦.¦E | E¦E | E¦P | E¦P | E¦(E, E)¦(E)¦[E]¦{K: (E)}¦{K, K: (E)}¦{(E | tostring): V}¦"\(E)-\(E)"
     E + E¦E - E¦V * V¦(E | numbers) * V¦V / V¦(E) / V¦E % V¦V / V % V¦V % V * V¦-(E | numbers)
-    E == E¦E != E¦E < E¦E >= E¦E and E¦E or E¦E // E¦P // V¦if E then E else E end¦(E) as $x | [$x, E]
+    E == E¦E != E¦⟨E‹E⟩¦⟦E≥E⟧¦E and E¦E or E¦E // E¦P // V¦if E then E else E end¦(E) as $x | [$x, E]
     P = E¦P = V¦(P, P) = V¦P |= (V)¦P |= [.]¦P += V¦P -= V¦P //= V¦P = P // V¦(P | numbers) |= . + 1¦(P | select(E)) = V
     del(P)¦del(.[0], .[1])¦del(.K, .K)¦del(.[] | select(E))¦[path(P)]¦[path(..)]¦[paths]¦[paths(type == "number")]
     getpath(["K", "K"])¦setpath(["K", 1]; V)¦delpaths([["K"], ["K", "K"]])¦(.. | numbers) |= . * 2
     reduce .[] as $x (V; . + $x)¦reduce (E) as $x ({}; .[$x | tostring] += 1)¦[foreach (E) as $x (0; . + 1; [., $x])]
     . as [$x, $y] | [$y, $x]¦. as {K: $x} | $x¦first(E)¦[limit(2; E)]¦[range(3)]¦[limit(3; range(P))]¦[range(1; 7; 2)]¦select(E)¦isempty(E)
     map(E)¦map_values([.])¦map(select(E))¦to_entries¦from_entries¦with_entries(.value |= [.])¦walk(if type == "number" then . + 1 else . end)
-    length¦keys¦keys_unsorted¦(objects | has("K"))¦(arrays | has(1))¦contains(V)¦inside(V)¦type¦not¦add¦any¦all¦any(. == V)¦all(. < V)
+    length¦keys¦keys_unsorted¦(objects | has("K"))¦(arrays | has(1))¦contains(V)¦inside(V)¦type¦not¦add¦any¦all¦any(. == V)¦all(⟨.‹V⟩)
     sort¦sort_by(E)¦group_by(E)¦unique¦unique_by(E)¦min¦max¦min_by(E)¦max_by(E)¦(arrays | reverse)¦flatten¦flatten(1)¦first¦last¦nth(1)
     transpose¦(arrays | indices(V))¦(arrays | index(V))¦IN(V, V)¦values¦scalars¦iterables¦strings¦[..]¦[.[]?]
     tostring¦tojson¦(tojson | fromjson)¦tonumber¦floor¦ceil¦round¦fabs¦join(",")¦split(",")¦ascii_upcase¦explode¦(explode | implode)
@@ -31,6 +31,23 @@ const EXPRESSIONS: &str = r#"
     sub("a"; "-")¦gsub("[ ,]+"; "_")¦gsub("(?<x>[a-b])"; "<\(.x)>")¦[splits(", *")]¦split("a"; null)
     (1800000000 | todate | ., fromdate)¦(numbers | floor | fabs | gmtime | ., mktime, strftime("%F %T %a %j"))¦(numbers | fabs | todate)
     ("2026-03-04 05:06:07" | strptime("%Y-%m-%d %H:%M:%S") | ., mktime)"#;
+/// The symbols of an order in [`EXPRESSIONS`], each with its text for the bridge and for jq.
+const ORDER_SYMBOLS: [(&str, [&str; 2]); 6] = [
+    ("⟨", ["((", "ordered(.[0] < .[1]; "]),
+    ("‹", [") < (", "; "]),
+    ("⟩", ["))", ")"]),
+    ("⟦", ["((", "ordered(.[0] >= .[1]; "]),
+    ("≥", [") >= (", "; "]),
+    ("⟧", ["))", ")"]),
+];
+/// The rule of the book for orders, written in jq.
+const ORDER_RULE: &str = r#"
+    def ordered(test; left; right): right as $b | left as $a
+        | if $a == null or $b == null then false elif ($a | type) != ($b | type) then error("types") else [$a, $b] | test end;
+    def present(f): if type != "array" then error("no array") else map(select([f] | all(. != null))) end;
+    def jq_min_by(f): min_by(f); def jq_max_by(f): max_by(f);
+    def min_by(f): present(f) | jq_min_by(f); def max_by(f): present(f) | jq_max_by(f);
+    def min: min_by(.); def max: max_by(.);"#;
 const PATHS: &str = r#"
     .K¦.K¦.K¦.K.K¦.K[0]¦.K[]¦.K[]?¦.K?¦.[]¦.[0]¦.[1]¦.[3]¦.[-1]¦.[1:]¦.[:1]¦.[-2:]¦.K[1:2]¦.[].K¦.[]?.K?¦.["K"]¦.[0][1]¦(.K // .K)¦(P, P)"#;
 const VALUES: &str = r#"0¦1¦2¦7¦100¦2.5¦(-3)¦null¦true¦false¦""¦"a"¦"a,b"¦"12"¦[]¦[1]¦[2, "a"]¦{}¦{"a": 1}¦{"c": {"a": 2}}"#;
@@ -82,7 +99,7 @@ impl Generator {
 fn ask_jq(source: &str) -> Option<Vec<Value>> {
     let mut command = Command::new(require_program("jq"));
     command
-        .args(["-c", &format!("try [{source}] catch null")])
+        .args(["-c", &format!("{ORDER_RULE} try [{source}] catch null")])
         .env("TZ", "UTC");
     let child = command
         .stdin(Stdio::piped())
@@ -124,11 +141,17 @@ fn generated_expressions_give_the_result_of_jq_or_an_error() {
     let mut generator = Generator(setting("JQ_SEED", 1));
     let (mut equal, mut only_we_fail, mut different) = (0, 0, Vec::new());
     for _ in 0..setting("JQ_CASES", 400) {
-        let source = generator.fill("E", 0);
+        let generated = generator.fill("E", 0);
+        let [source, for_jq] = [0, 1].map(|side| {
+            let symbols = ORDER_SYMBOLS.iter();
+            symbols.fold(generated.clone(), |text, (symbol, texts)| {
+                text.replace(symbol, texts[side])
+            })
+        });
         let Ok(step) = Transform::new(jq(&format!("[{source}]"))) else {
             continue;
         };
-        let Some(results) = ask_jq(&source) else {
+        let Some(results) = ask_jq(&for_jq) else {
             continue;
         };
         let mut chain = TestChain::of(step);

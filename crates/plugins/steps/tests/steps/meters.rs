@@ -161,7 +161,7 @@ fn increases(
         unit: None,
         format: None,
         max_age: Duration::from_secs(365 * 86_400),
-        on_wrong_clock: WrongClockPolicy::DeadLetter,
+        on_wrong_clock: Some(WrongClockPolicy::DeadLetter),
         key: None,
     });
     let own_time = own_time.unwrap();
@@ -175,7 +175,7 @@ fn increases(
         lateness: Some(Duration::from_secs(2 * 3_600)),
         late: LatePolicy::Drop,
         duplicates: DuplicatePolicy::Count,
-        forget_after: Duration::from_secs(86_400),
+        forget_after: Some(Duration::from_secs(86_400)),
         id: None,
     });
     let (step, topic) = (step.unwrap(), Topic::parse("m").unwrap());

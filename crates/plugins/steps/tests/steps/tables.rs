@@ -50,6 +50,33 @@ fn a_row_of_a_csv_file_is_an_object_of_strings() {
 }
 
 #[test]
+fn a_csv_file_is_read_as_people_and_spreadsheets_save_it() {
+    for text in [
+        "id,name\n17,Ada\n",
+        "id, name\n17 , Ada\u{a0}\n",
+        "id;name\r\n17,00;Ada\r\n",
+        "id\tname\n17.0\tAda",
+        "id|name\r17|Ada\r",
+        "sep=;\nID;name\n17;Ada;;\n",
+        "Id\nExported on 1 May, 2026\n,\n\"id\",\"name\"\n\n\"17\",\"Ada\"\n,\n",
+    ] {
+        let table = read("t.csv", text, None).unwrap();
+        let mut chain = TestChain::of_shared(step(r#"lookup("t"; .).name"#, table).unwrap());
+        for key in ["17", "17.0", r#""17""#] {
+            assert_eq!(chain.run(key).unwrap(), ["Ada"], "{text:?}");
+        }
+    }
+}
+
+#[test]
+fn a_column_in_other_letters_is_named_before_a_message_comes() {
+    for source in [r#"lookup("t"; .).name"#, r#"{a: (lookup("t"; .) | .name)}"#] {
+        let refusal = step(source, read("t.csv", "ID,Name\n1,Ada", None).unwrap()).unwrap_err();
+        assert!(refusal.remedy.contains("\"Name\""), "{refusal:?}");
+    }
+}
+
+#[test]
 fn a_row_of_a_json_file_keeps_its_types_and_digits() {
     let row = r#"{"id":123456789012345678901234567890,"price":0.10,"tags":[true]}"#;
     let mut find = finder(read("t.JSON", format!(r#"[{row}, {{"id": "\u0041"}}]"#), None).unwrap());
@@ -86,7 +113,19 @@ fn i34_a_table_of_100_000_rows_fits_into_the_smallest_budget_and_one_that_does_n
 
 #[test]
 fn a_bad_file_is_refused_with_its_place_and_without_its_values() {
-    let cases: [(&str, &[u8], &str); 13] = [
+    let wide = format!("id{}", ",".repeat(1_000));
+    let cases: [(&str, &[u8], &str); 16] = [
+        (
+            "t.csv",
+            b"id,a\n1, \"secret\"\n",
+            "line 2 has a space before",
+        ),
+        (
+            "t.csv",
+            b"Title\n\nid;a\n1,2346E+11;secret\n",
+            "line 4 has an exponent",
+        ),
+        ("t.csv", b"id,a\n17,secret\n17.0,b\n", "the rows 1 and 2"),
         ("t.csv", b"id,a\n1,\"secret\n2,b\n", "line 2 has a quote"),
         (
             "t.csv",
@@ -98,7 +137,7 @@ fn a_bad_file_is_refused_with_its_place_and_without_its_values() {
             b"id,a\r\n1,secret\r\n2\r\n",
             "line 3 does not have",
         ),
-        ("t.csv", &[b','; 1_000], "more than 1000 columns"),
+        ("t.csv", wide.as_bytes(), "more than 1000 columns"),
         ("t.csv", b"id,a\n1,secret\n2\n", "line 3 does not have"),
         ("t.csv", b"id\nsecret\nb\nsecret\n", "the rows 1 and 3"),
         (
@@ -106,7 +145,7 @@ fn a_bad_file_is_refused_with_its_place_and_without_its_values() {
             b"id,a\n1,2\n,secret\n",
             "row 2 has no lookup value",
         ),
-        ("t.csv", b"id;secret\n1;2\n", "need a `delimiter`"),
+        ("t.csv", b"id:secret\n1:2\n", "set `delimiter`"),
         ("t.csv", b"id,a,a\n", "two columns"),
         ("t.csv", b"id\n\xc4\n", "line 2 is not UTF-8"),
         ("t.csv", b"", "the file is empty"),

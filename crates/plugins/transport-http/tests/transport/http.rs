@@ -8,7 +8,7 @@ use bridge_testkit::systems::{HttpApp, Nginx, ServerMessage};
 use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
 use bridge_testkit::{
     CertificateAuthority, PortLease, RawProperty, RawPublish, TlsFront, TunnelProxy, executable,
-    http, wait_until,
+    http, wait_for, wait_until,
 };
 
 bridge_testkit::transport_conformance!(Nginx, executable(), memory);
@@ -258,6 +258,46 @@ async fn i07_a_source_answers_202_only_when_the_message_has_settled() {
     assert_eq!(
         ServerMessage::from(message).headers,
         [("idempotency-key".into(), "k".into())].into()
+    );
+}
+
+/// Field case 286.
+#[tokio::test]
+async fn a_final_slash_does_not_matter_and_a_refused_request_is_a_condition() {
+    let port = PortLease::take();
+    let session = format!("url: 'http://127.0.0.1:{}/hidden'", port.port());
+    let site = holding(&session, "['a/+', 'b/']").await;
+    site.subscribed().await;
+    let mut subscriber = site.subscriber().await;
+    let status = async |method, path| {
+        http::request(port.port(), method, path, &[], "1")
+            .await
+            .unwrap()
+            .status
+    };
+    for (path, topic) in [
+        ("/hidden/a/x/", "a/x"),
+        ("/hidden/b", "b/"),
+        ("/hidden/b/", "b/"),
+    ] {
+        assert_eq!(status("POST", path).await, 202, "{path}");
+        assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().topic, topic);
+    }
+    assert_eq!(
+        [status("GET", "/").await, status("POST", "/hidden/a").await],
+        [405, 404]
+    );
+    let conditions = wait_for("the refusal is shown", TIMEOUT, async || {
+        let conditions = site.api("GET", "conditions").await.to_string();
+        conditions
+            .contains("requests_refused")
+            .then_some(conditions)
+    })
+    .await;
+    let cause = "1 since the start, the latest for “/a”, with 404 (no route takes";
+    assert!(
+        conditions.contains(cause) && !conditions.contains("hidden"),
+        "{conditions}"
     );
 }
 
@@ -548,4 +588,39 @@ async fn a_token_server_that_repeats_the_request_shows_no_secret() {
     })
     .await;
     assert!(!site.bridge.output().contains("bWU6cHc"));
+}
+
+/// Field cases 280 and 282.
+#[tokio::test]
+async fn i43_a_request_has_the_type_of_its_body_and_any_value_in_its_path() {
+    let (app, site) = to_app("", "path: 'to/{header[to]}', steps: [decode: cbor]").await;
+    let message =
+        |to| RawPublish::new("a", &b"\xa1\x61t\x15"[..]).with(RawProperty::user("to", to));
+    let cbor = RawProperty::ContentType("application/cbor".into());
+    site.publish([message("+4930123456"), message("a/b#50% ä").with(cbor)])
+        .await;
+    site.until(|ledger| ledger.delivered == 2).await;
+    let requests = app.accepted();
+    let seen = requests.iter().map(|(head, body)| {
+        [
+            head.target.as_str(),
+            head.header("content-type").unwrap(),
+            body,
+        ]
+    });
+    assert_eq!(
+        seen.collect::<Vec<_>>(),
+        [
+            [
+                "/v1/to/%2B4930123456?code=hidden",
+                "application/json",
+                r#"{"t":21}"#
+            ],
+            [
+                "/v1/to/a%2Fb%2350%25%20%C3%A4?code=hidden",
+                "application/json",
+                r#"{"t":21}"#
+            ],
+        ]
+    );
 }

@@ -499,6 +499,36 @@ async fn the_newest_reading_wins_an_upsert_and_an_older_one_counts_as_skipped() 
     assert_eq!(found.matches("has skipped it").count(), 3, "{found}");
 }
 
+/// Field cases 277 and 278.
+#[tokio::test]
+async fn i43_a_time_a_list_and_nan_keep_their_meaning_in_their_columns() {
+    let server = Postgres::start().await;
+    let table = "CREATE TABLE t (at timestamp, day date, v double precision, list double precision[], words text[])";
+    server.sql(&format!("SET ROLE bridge; {table}")).await;
+    let columns = "{ at: '{.at}', day: '{.at}', v: '{.v}', list: '{.list}', words: '{.words}' }";
+    let site = inserting(
+        &server,
+        &server.url(),
+        &format!("table: t, columns: {columns}"),
+    )
+    .await;
+    let payloads = [
+        r#"{"at": "2026-07-16T01:00+02:00", "v": 20, "list": [1.5, "nan"], "words": ["a,\"b"]}"#,
+        r#"{"at": "01/02/2026", "v": 0}"#,
+        r#"{"at": "2026-07-15T23:00Z", "v": "nan", "list": []}"#,
+    ];
+    site.publish(payloads.map(|it| RawPublish::new("t", it)))
+        .await;
+    site.until(|ledger| (ledger.delivered, ledger.dead_letters) == (2, 1))
+        .await;
+    let query = "SELECT at, day, count(*), avg(v), max(list), max(words[1]) FROM t GROUP BY 1, 2";
+    assert_eq!(
+        server.sql(query).await,
+        r#"2026-07-15 23:00:00|2026-07-15|2|20|{1.5,NULL}|a,"b"#
+    );
+    assert!(dead_letters(&site).await.contains("only one meaning"));
+}
+
 #[tokio::test]
 async fn a_repeated_id_counts_as_skipped_and_a_missing_one_is_no_repeat() {
     let server = Postgres::start().await;

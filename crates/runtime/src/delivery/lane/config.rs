@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use bridge_core::{
     Backoff, BindingKey, ClockHistory, ConnectionLimits, Dispatch, Envelope, Exchanges, LinkState,
-    Message, MessageStage, Outgoing, QoS, Seq, StoredEntry, StoredMessage, Timestamp, Topic,
+    Message, MessageStage, Outgoing, QoS, Reason, Seq, StoredEntry, StoredMessage, Timestamp,
+    Topic,
 };
 use bridge_trail::{DropPolicy, MessageOutcome, Trail, TrailRecord};
 
@@ -14,7 +15,7 @@ use crate::delivery::policy::PolicySettings;
 use crate::memory::RuntimeMemory;
 use crate::route::mapping;
 use crate::route::mapping::MappingError;
-use crate::steps::BindingSteps;
+use crate::steps::{BindingSteps, outputs_arrival};
 use crate::telemetry::ages::AgeTracker;
 use crate::telemetry::events::EventHub;
 use crate::telemetry::metrics::BindingMetrics;
@@ -175,6 +176,11 @@ impl LaneConfig {
     ) -> Result<Outgoing, MappingError> {
         let stored = &*entry.message;
         let received = self.clock.arrival(stored.id, stored.received);
+        if received.is_corrected && self.has_arrival_in_payload(stored) {
+            let why = "not sent: a step has put the time of arrival into this message, and the clock was corrected since; \
+                       `mqtt-bridge resend ID` with this entry id makes it again from the archive, and a redrive sends it as it is";
+            return Err(MappingError::Template(Reason::StepFailed, why.to_owned()));
+        }
         let Envelope {
             headers,
             parameters,
@@ -195,6 +201,19 @@ impl LaneConfig {
             limits,
             now,
         )
+    }
+
+    /// Whether a step may have written the time of arrival into the payload of `stored`, which has not been redriven.
+    fn has_arrival_in_payload(&self, stored: &StoredMessage) -> bool {
+        let is_changed = stored.original.is_some() && stored.emitted_by().is_none();
+        let Some(route) = &self.route else {
+            return false;
+        };
+        is_changed
+            && stored.cause.is_none()
+            && route
+                .steps_of(&self.spec)
+                .any(|it| outputs_arrival(&*it.step, stored))
     }
 
     /// Adds the annotations to a message that is about to be sent, if its packet has room for them.

@@ -30,7 +30,7 @@ impl HeldMessage {
     /// The same message, as the earlier steps have left it.
     pub(super) fn with_payload(&self, payload: &Payload) -> Self {
         let mut held = self.clone();
-        held.message.payload = payload.bytes().clone();
+        payload.write_to(&mut held.message, held.received);
         held.own_time = payload.time;
         held
     }

@@ -167,6 +167,9 @@ condition_types! {
     /// Messages were recently lost before the bridge could take them (I29).
     SourceLoss "source_loss", Warning, "BridgeMessagesLostAtSource",
         "only their publishers can send them again; the runbook says how to prevent this";
+    /// An HTTP source has recently refused requests.
+    RequestsRefused "requests_refused", Warning, "BridgeMessagesLostAtSource",
+        "correct the URL or the login at the sender, or add a filter for this path to a route; a sender may not repeat such a request";
     /// A destination has recently dropped messages for its subscribers while the bridge sent a backlog.
     DestinationLoss "destination_loss", Warning, "BridgeMessagesLostAtDestination",
         "let the broker keep more messages for each subscriber, or set `catch_up.rate` at the binding; with an archive, `mqtt-bridge resend` sends the messages again";
@@ -235,6 +238,7 @@ impl ConditionType {
                 | Self::SourceHeldUp
                 | Self::RouteSilent
                 | Self::SourceLoss
+                | Self::RequestsRefused
                 | Self::SessionLeftBehind
                 | Self::MemberAway
         )

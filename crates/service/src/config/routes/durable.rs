@@ -160,7 +160,7 @@ fn check_aggregate(route: &RouteSpec, step: &DurableStep, place: &Cursor<'_>) {
     } else if is_counter && before.iter().any(|it| replaces_wrong_clocks(it)) {
         place.warn(
             "a reading with a wrong clock gets the time of its arrival, and in a backlog it may then look like a reset of the counter",
-            "write `on_wrong_clock: dead_letter` in the step `time`; the next reading of the counter has the increase",
+            "remove `on_wrong_clock` from the step `time`; the next reading of the counter has the increase",
         );
     }
 }
@@ -168,8 +168,5 @@ fn check_aggregate(route: &RouteSpec, step: &DurableStep, place: &Cursor<'_>) {
 /// Whether this is a step `time` that may give some readings the time of their arrival, but not all.
 fn replaces_wrong_clocks(step: &StepSpec) -> bool {
     let has = |field: &str, value: &str| step.settings.get(field).is_some_and(|it| it == value);
-    step.id.kind() == "time"
-        && !has("on_wrong_clock", "dead_letter")
-        && !has("from", "$received")
-        && step.settings != "$received"
+    step.id.kind() == "time" && has("on_wrong_clock", "use_arrival") && !has("from", "$received")
 }

@@ -260,6 +260,7 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         | Type::TrailIncomplete
         | Type::QueueOrphaned
         | Type::MessagesUnrouted
+        | Type::RequestsRefused
         | Type::ReplaysUnrecognised
         | Type::RetainedIncomplete
         | Type::RetainedDiffers

@@ -14,7 +14,6 @@ use bridge_runtime::{OnFull, RouteSpec, StepSpec};
 use bridge_steps::{
     Aggregate, AggregateSettings, Alarm, AlarmSettings, Decode, DecodeSettings, DecodedFormat,
     DuplicatePolicy, Filter, LatePolicy, OwnTime, ReadingKind, TimeSettings, Transform,
-    WrongClockPolicy,
 };
 use bridge_testkit::readings::{SparkplugNode, decimal, true_count};
 use bridge_testkit::{RawPublish, SeededRng};
@@ -323,7 +322,6 @@ impl MeterSetup {
         let jq = |text: &str| Expression(text.to_owned());
         let filter = |text: &str| named("filter", Filter::new(jq(text)).unwrap());
         let transform = |text| named("transform", Transform::new(jq(text)).unwrap());
-        let is_alarm = matches!(job, MeterJob::Limit | MeterJob::Silence);
         let duplicates = if self.is_gateway || job == MeterJob::Increase {
             DuplicatePolicy::Drop
         } else {
@@ -370,7 +368,7 @@ impl MeterSetup {
                     },
                     lateness: None,
                     duplicates,
-                    forget_after: Duration::from_secs(86_400),
+                    forget_after: Some(Duration::from_secs(86_400)),
                     value: jq(if is_counter { ".c" } else { ".v" }),
                     key: None,
                     idle: Some(Duration::from_secs(if self.retires { 86_400 } else { 30 })),
@@ -386,11 +384,7 @@ impl MeterSetup {
             unit: None,
             format: None,
             max_age: Duration::from_secs(365 * 86_400),
-            on_wrong_clock: if is_alarm {
-                WrongClockPolicy::UseArrival
-            } else {
-                WrongClockPolicy::DeadLetter
-            },
+            on_wrong_clock: None,
             key: None,
         });
         vec![

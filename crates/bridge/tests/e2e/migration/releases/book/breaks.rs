@@ -146,4 +146,9 @@ pub(super) const BREAKS: &[Break] = &[
         gain: "two sites that begin with the same recipe do not share their topics",
         step: "add `--prefix` to `init --recipe metered-cloud`",
     },
+    Break {
+        error: Some("this recipe needs the time zone"),
+        gain: "the days of a meter do not begin at the midnight of another country",
+        step: "add `--zone Europe/Berlin` to `init --recipe energy`",
+    },
 ];
