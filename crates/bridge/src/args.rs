@@ -1,6 +1,7 @@
 //! The options that several commands share, and the parsers of their values.
 
 pub(crate) mod error;
+mod payload_file;
 pub(crate) mod selection;
 pub(crate) mod time;
 
@@ -16,6 +17,7 @@ use bridge_service::Config;
 use clap::Args;
 use rustix::process::geteuid;
 
+pub(crate) use self::payload_file::read_payload_file;
 use crate::exit::UsageError;
 use crate::registry::registry;
 

@@ -98,8 +98,8 @@ pub use state::document::{Document, DocumentFault, Stored};
 pub use state::{MemoryState, StateStore};
 pub use step::{
     DeviceFault, Durability, DurableState, InvalidStep, MAX_PART_BYTES, MAX_PARTS, OutputFormat,
-    Payload, RaisedAlarm, Remembered, ResultBasis, Step, StepArrivalKind, StepError, StepId,
-    StepInput, StepOutput, StepState, work_budget,
+    Payload, RaisedAlarm, Remembered, ResultBasis, SequencePosition, Step, StepArrivalKind,
+    StepError, StepId, StepInput, StepOutput, StepState, work_budget,
 };
 pub use store::selector::DeadLetterSelector;
 pub use store::{

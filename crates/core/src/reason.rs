@@ -165,10 +165,12 @@ pub enum Reason {
     InvalidBundle,
     /// No route takes the topic of the message, or the message is not valid MQTT.
     Unrouted,
+    /// A step has put the time of arrival into the message, and the clock was corrected while it waited.
+    ClockCorrected,
 }
 
 /// The names of all reasons that are not reason codes of a broker. A new reason needs a line here.
-const LOCAL: [(Reason, &str); 19] = [
+const LOCAL: [(Reason, &str); 20] = [
     // The broker's code 0x95 has the same name on purpose: cause and remedy are the same.
     (Reason::PacketTooLarge, "packet_too_large"),
     (Reason::TopicInvalid, "topic_invalid"),
@@ -189,6 +191,7 @@ const LOCAL: [(Reason, &str); 19] = [
     (Reason::DestinationFailed, "destination_failed"),
     (Reason::InvalidBundle, "invalid_bundle"),
     (Reason::Unrouted, "unrouted"),
+    (Reason::ClockCorrected, "clock_corrected"),
 ];
 
 impl Reason {

@@ -21,7 +21,8 @@ use crate::{
 /// - The number of open messages is limited (Receive Maximum): while too many are neither
 ///   acknowledged nor left, the source delivers no more.
 pub trait Source: Send + Sync + fmt::Debug {
-    /// The next message, or `None` when the source is closed. Only one caller at a time.
+    /// The next message, or `None` when the source is closed. Only one caller at a time. Dropping the future
+    /// loses no message.
     fn next(&self) -> BoxFuture<'_, Option<Delivery>>;
 
     /// Adds the messages that [`Source::next`] would return without waiting to `run`, until they reach

@@ -85,6 +85,13 @@ pub trait Step: Send + Sync + fmt::Debug {
         false
     }
 
+    /// The place of a received message among those of its sender, if the step needs them in that order. The bridge
+    /// then waits briefly for a message that another one has overtaken. It asks only steps with [`Durability::Lookup`].
+    fn sequence_position(&self, message: &Message) -> Option<SequencePosition> {
+        let _ = message;
+        None
+    }
+
     /// Distinguishes its durable state from that of other steps of its kind in one list. If this
     /// text changes, the step begins with an empty state.
     fn state_name(&self) -> &str {
@@ -148,6 +155,19 @@ pub enum Durability {
     /// State that the step can also keep in memory, at the price of forgetting it at a restart. The step gets no
     /// [`DurableState`] if replicas share its messages, and losing the state needs no confirmation.
     Optional,
+}
+
+/// The place of a message among those that one sender has numbered.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct SequencePosition {
+    /// A digest of the sender's name.
+    pub sender: u64,
+    /// The number after 255 is 0. A message without a number ends the wait for earlier ones.
+    pub number: Option<u8>,
+    /// When it was sent, in any unit of the sender's clock.
+    pub time: Option<u64>,
+    /// Whether the sender begins to count anew with it.
+    pub begins: bool,
 }
 
 /// How a message has come to the steps.

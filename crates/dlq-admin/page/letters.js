@@ -34,6 +34,7 @@ const REASONS = [
 	'too_many_hops',
 	'invalid_bundle',
 	'unrouted',
+	'clock_corrected',
 	'forbidden',
 	'not_found',
 	'too_large',

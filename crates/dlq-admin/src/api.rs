@@ -11,6 +11,7 @@ pub(crate) mod login;
 pub(crate) mod messages;
 pub(crate) mod openapi;
 pub(crate) mod queues;
+pub(crate) mod remake;
 pub(crate) mod replicas;
 pub(crate) mod resend;
 pub(crate) mod scope;

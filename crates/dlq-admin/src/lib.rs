@@ -50,6 +50,7 @@ pub mod types;
 
 pub use admin::{Admin, AdminOptions};
 pub use api::openapi::openapi;
+pub use api::remake::remake_after_clock_corrections;
 pub use api::resend::resume_resends;
 pub use audit::{ACTIONS, AuditGuard, AuditRecord, Auditor, NotRecorded};
 pub use auth::{AccessRole, NamedToken, Token, TokenOrigin};

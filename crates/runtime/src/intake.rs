@@ -4,14 +4,16 @@
 mod bundles;
 mod catch_up;
 mod named_headers;
+mod resequencer;
 mod route_table;
 mod steps;
+mod taken;
 mod timers;
 mod unrouted;
 
-use std::collections::VecDeque;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bridge_core::{
@@ -24,13 +26,13 @@ use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecor
 use parking_lot::{RwLock, RwLockReadGuard};
 use tokio::sync::futures::Notified;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
-use tokio::task::consume_budget;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::warn;
 
 use self::bundles::OpenBundle;
 use self::route_table::RouteTable;
 use self::steps::{StepArrival, StepDebt};
+use self::taken::{TakenMessage, TakenMessages};
 use crate::RouteSpec;
 use crate::delivery::binding;
 use crate::delivery::binding::RunningBinding;
@@ -53,8 +55,9 @@ const MIN_MESSAGE_PARTS: u32 = 16;
 /// How often a substitute looks whether the queues have room again.
 const ROOM_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
-/// How often a repeated message looks whether its first copy is stored.
-const STORING_CHECK_INTERVAL: Duration = Duration::from_millis(20);
+/// How often a repeated message looks whether its first copy is stored, and a stop whether messages still wait for
+/// their order.
+const CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The most that is taken from a source at once. A message counts once for each of its bindings.
 const MAX_RUN: ReadLimit = ReadLimit {
@@ -192,34 +195,6 @@ struct IntakeState {
     fan_out: usize,
 }
 
-/// The messages that the intake has taken from its source, and not yet given to their bindings.
-#[derive(Default)]
-struct TakenMessages {
-    bundle: Option<OpenBundle>,
-    /// Messages that were ready at once.
-    run: VecDeque<Delivery>,
-    /// How many messages the run had at first.
-    run_length: usize,
-}
-
-impl TakenMessages {
-    /// The next message of the open bundle, or else of the run. Other tasks get their turn between the
-    /// messages of a bundle, and after a whole run.
-    async fn next(&mut self) -> Option<Delivery> {
-        if let Some(delivery) = self.bundle.as_mut().and_then(Iterator::next) {
-            consume_budget().await;
-            return Some(delivery);
-        }
-        self.bundle = None;
-        if self.run.is_empty() {
-            for _ in 0..std::mem::take(&mut self.run_length) {
-                consume_budget().await;
-            }
-        }
-        self.run.pop_front()
-    }
-}
-
 /// The result of `work`; `None` if `stop` completes first.
 async fn unless<T>(stop: impl Future<Output = ()>, work: impl Future<Output = T>) -> Option<T> {
     tokio::select! {
@@ -284,6 +259,7 @@ impl Intake {
             cause: None,
             original: None,
             is_resent: false,
+            clock_period: None,
             message_path: MessagePath {
                 binding: None,
                 session: self.session.clone(),
@@ -303,7 +279,8 @@ impl Intake {
     /// Gives one message after the other to its bindings. Returns `None` at a stop, and when the source
     /// is closed.
     async fn serve(&self, stop: &IntakeStop) -> Option<()> {
-        let mut stopped = pin!(self.stopped(stop));
+        let is_resequencing = AtomicBool::new(false);
+        let mut stopped = pin!(self.stopped(stop, &is_resequencing));
         let mut replaced = pin!(self.router.replaced.notified());
         let mut taken = TakenMessages::default();
         let mut state = IntakeState {
@@ -323,19 +300,45 @@ impl Intake {
                 }
             }
 
-            // 2. Get the next message.
-            let next = taken.next().await;
-            let begins_run = next.is_none();
-            let delivery = match next {
-                Some(delivery) => delivery,
-                None => unless(&mut stopped, self.next(replaced.as_mut())).await??,
+            // 2. Get the next message. One that its sender has numbered goes through the resequencer. After a
+            //    stop has begun, no further wait begins.
+            is_resequencing.store(!taken.resequencer.is_empty(), Ordering::Relaxed);
+            if taken.resequencer.deadline().is_some() {
+                let is_stopping = stop.begun.is_cancelled();
+                let now = if is_stopping {
+                    Duration::MAX
+                } else {
+                    self.clock.monotonic()
+                };
+                taken.resequencer.expire(now);
+            }
+            let mut begins_run = false;
+            let (message, was_numbered) = if let Some(message) = taken.next_in_order() {
+                (message, true)
+            } else if let Some(message) = taken.next().await {
+                (message, false)
+            } else {
+                begins_run = true;
+                let next = self.next(replaced.as_mut(), taken.resequencer.deadline());
+                match unless(&mut stopped, next).await? {
+                    Some(delivery) => (TakenMessage::plain(delivery), false),
+                    None if taken.resequencer.is_empty() => return None,
+                    None => continue,
+                }
             };
+            if !was_numbered
+                && let Some(position) = self.router.routes().sequence_position(&message)
+            {
+                taken.put_in_order(message, position, self.clock.monotonic());
+                continue;
+            }
+            let delivery = &message.delivery;
 
             // 3. Get its share of the memory. The semaphore is closed only after this intake has ended.
             let parts = self.parts_for(&delivery.message, state.fan_out);
             let free = (!begins_run).then(|| self.unsettled.clone().try_acquire_many_owned(parts));
             let free = free.and_then(Result::ok);
-            let may_have_waited = free.is_none() || taken.bundle.is_some();
+            let may_have_waited = free.is_none() || taken.bundle.is_some() || was_numbered;
             let share = if let Some(share) = free {
                 share
             } else {
@@ -349,10 +352,10 @@ impl Intake {
 
             // 4. Give it to its bindings.
             if delivery.redelivered && delivery.exchange.is_some() {
-                unless(&mut stopped, self.until_first_copy_is_stored(&delivery)).await?;
+                unless(&mut stopped, self.until_first_copy_is_stored(delivery)).await?;
             }
             let routes = self.loaded_routes(stopped.as_mut()).await?;
-            self.route(&routes, delivery, share, &mut taken.bundle, &mut state);
+            self.route(&routes, message, share, &mut taken.bundle, &mut state);
 
             // 5. Take the other messages that are ready. They go to the bindings without any wait,
             //    so the intake cannot be stopped, and no message can be left with the source, in
@@ -370,7 +373,7 @@ impl Intake {
     async fn until_first_copy_is_stored(&self, repeat: &Delivery) {
         let is_storing = |it| self.router.routes().is_storing(&repeat.message.topic, it);
         while repeat.exchange.is_some_and(is_storing) {
-            tokio::time::sleep(STORING_CHECK_INTERVAL).await;
+            tokio::time::sleep(CHECK_INTERVAL).await;
         }
     }
 
@@ -393,32 +396,34 @@ impl Intake {
         }
     }
 
-    /// Gives a message to the bindings of its routes. It is a part of `bundle` if that is open, and
-    /// otherwise it may become the open bundle.
+    /// Gives a message to the bindings of its routes. If it is a bundle, it becomes the open `bundle`.
     fn route(
         &self,
         routes: &RouteTable,
-        mut delivery: Delivery,
+        message: TakenMessage,
         mut share: OwnedSemaphorePermit,
         bundle: &mut Option<OpenBundle>,
         state: &mut IntakeState,
     ) {
-        if bundle.is_none() && self.source.headers_carry_logins() {
+        let mut bindings = routes.bindings_for(message.routed_topic());
+        let (is_unpacked, mut delivery) = (message.bundle_topic.is_some(), message.delivery);
+        if !is_unpacked && self.source.headers_carry_logins() {
             routes.remove_unnamed_headers(&mut delivery.message);
         }
-        let topic = &delivery.message.topic;
-        let mut bindings = routes.bindings_for(bundle.as_ref().map_or(topic, |it| &it.topic));
-        let is_unpacked = bundle.is_some();
         let plain;
         if is_unpacked {
-            routes.keep_unpacking(topic, &mut bindings);
+            routes.keep_unpacking(&delivery.message.topic, &mut bindings);
             // Each dropped message adds a record to the trail. Those of a bundle are not slowed by
             // the network, so the intake has to wait for the trail (I30).
             state.debt.has_dropped |= bindings.is_empty();
             plain = Some(delivery);
         } else {
-            (plain, *bundle) =
+            let opened;
+            (plain, opened) =
                 self.open_bundle(routes, delivery, &mut bindings, &mut share, &mut state.debt);
+            if opened.is_some() {
+                *bundle = opened;
+            }
         }
         if let Some(delivery) = plain {
             let receivers = self.take(routes, (delivery, is_unpacked), bindings, share, state);
@@ -448,14 +453,28 @@ impl Intake {
         parts.clamp(MIN_MESSAGE_PARTS, UNSETTLED_PARTS)
     }
 
-    /// The next message of the source. Marks the subscriptions as owned at the start and after each
-    /// change of routes.
-    async fn next<'a>(&'a self, mut replaced: Pin<&mut Notified<'a>>) -> Option<Delivery> {
+    /// The next message of the source. With a `deadline`, returns `None` at that time, and otherwise when the source is
+    /// closed. Marks the subscriptions as owned at the start and after each change of routes.
+    async fn next<'a>(
+        &'a self,
+        mut replaced: Pin<&mut Notified<'a>>,
+        deadline: Option<Duration>,
+    ) -> Option<Delivery> {
         let mut next = pin!(async {
-            while self.is_substitute && !self.router.routes().leave_room() {
-                tokio::time::sleep(ROOM_CHECK_INTERVAL).await;
+            let arrival = async {
+                while self.is_substitute && !self.router.routes().leave_room() {
+                    tokio::time::sleep(ROOM_CHECK_INTERVAL).await;
+                }
+                self.source.next().await
+            };
+            let Some(deadline) = deadline else {
+                return arrival.await;
+            };
+            tokio::select! {
+                biased;
+                Some(delivery) = arrival => Some(delivery),
+                () = tokio::time::sleep(deadline.saturating_sub(self.clock.monotonic())) => None,
             }
-            self.source.next().await
         });
         loop {
             tokio::select! {
@@ -493,9 +512,13 @@ impl Intake {
         Ok(())
     }
 
-    /// Returns when the intake should take nothing more.
-    async fn stopped(&self, stop: &IntakeStop) {
+    /// Returns when the intake should take nothing more. Messages that wait for their order go on first, because
+    /// their source may not have them any more.
+    async fn stopped(&self, stop: &IntakeStop, is_resequencing: &AtomicBool) {
         stop.begun.cancelled().await;
+        while is_resequencing.load(Ordering::Relaxed) && !stop.deadline_passed.is_cancelled() {
+            tokio::time::sleep(CHECK_INTERVAL).await;
+        }
         if self.source.begin_drain() == UnsettledMessages::Kept {
             return;
         }

@@ -84,6 +84,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
                     cause: None,
                     original: None,
                     is_resent: false,
+                    clock_period: None,
                     message_path: if n + i == 1_234_567 {
                         rare.clone()
                     } else {

@@ -62,10 +62,16 @@ impl TrailQuery {
         received: Timestamp,
         earlier: [Option<MessageId>; 2],
     ) -> bool {
+        self.matches_ids(id, earlier) && self.matches_time(|| self.clock.arrival(id, received).time)
+    }
+
+    fn matches_ids(&self, id: MessageId, earlier: [Option<MessageId>; 2]) -> bool {
         let is_wanted = |id| self.ids.contains(&id);
-        let received = || self.clock.arrival(id, received).time;
-        (self.ids.is_empty() || is_wanted(id) || earlier.into_iter().flatten().any(is_wanted))
-            && self.since.is_none_or(|since| received() >= since)
+        self.ids.is_empty() || is_wanted(id) || earlier.into_iter().flatten().any(is_wanted)
+    }
+
+    fn matches_time(&self, received: impl Fn() -> Timestamp) -> bool {
+        self.since.is_none_or(|since| received() >= since)
             && self.until.is_none_or(|until| received() < until)
     }
 
@@ -102,11 +108,9 @@ impl TrailQuery {
     }
 
     pub(crate) fn matches(&self, record: &TrailRecord) -> bool {
-        self.matches_message(
-            record.id,
-            record.received(),
-            [record.cause, record.original],
-        ) && self.matches_key(record.key.as_deref())
+        self.matches_ids(record.id, [record.cause, record.original])
+            && self.matches_time(|| record.true_times(&self.clock).0)
+            && self.matches_key(record.key.as_deref())
             && self.digest.is_none_or(|digest| digest == record.digest)
             && self.end.is_none_or(|end| end == record.outcome.end())
     }

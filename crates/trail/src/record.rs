@@ -6,8 +6,8 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, DiscardReason, MessageId, Name, Reason, Seq, StepId, StoredMessage, Timestamp,
-    Topic,
+    BindingKey, ClockHistory, DiscardReason, MessageId, Name, Reason, Seq, StepId, StoredMessage,
+    Timestamp, Topic,
 };
 use data_encoding::HEXLOWER;
 
@@ -27,6 +27,8 @@ pub struct TrailRecord {
     pub message_path: MessagePath,
     /// When the message left the binding.
     pub ended: Timestamp,
+    /// The period of the clock at that time, for a result of a step. The ids of other messages name their period.
+    pub clock_period: Option<u32>,
     /// How long the binding had the message, in whole microseconds.
     pub took: Duration,
     /// What became of the message.
@@ -66,6 +68,7 @@ impl TrailRecord {
                 sent_to,
             },
             ended,
+            clock_period: None,
             took,
             outcome,
             entry: None,
@@ -85,8 +88,24 @@ impl TrailRecord {
         if !self.is_emitted() {
             return self.id.created_at();
         }
+        self.began(self.ended)
+    }
+
+    /// [`Self::received`] and [`Self::ended`], with the corrections of the `clock`.
+    pub fn true_times(&self, clock: &ClockHistory) -> (Timestamp, Timestamp) {
+        let id = self
+            .clock_period
+            .map_or(self.id, |it| self.id.with_clock_period(it));
+        let ended = clock.arrival(id, self.ended).time;
+        if self.is_emitted() {
+            return (self.began(ended), ended);
+        }
+        (clock.arrival_of(self.id).time, ended)
+    }
+
+    fn began(&self, ended: Timestamp) -> Timestamp {
         let took = u64::try_from(self.took.as_millis()).unwrap_or(u64::MAX);
-        Timestamp::from_millis(self.ended.as_millis().saturating_sub(took))
+        Timestamp::from_millis(ended.as_millis().saturating_sub(took))
     }
 }
 

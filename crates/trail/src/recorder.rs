@@ -642,6 +642,7 @@ mod tests {
             cause: None,
             original: None,
             is_resent: false,
+            clock_period: None,
             message_path: MessagePath {
                 binding: None,
                 session: Name::parse("s").unwrap(),

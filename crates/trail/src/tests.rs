@@ -59,6 +59,7 @@ fn record(n: u64, topic: &str, outcome: MessageOutcome) -> TrailRecord {
         cause: None,
         original: None,
         is_resent: false,
+        clock_period: None,
         message_path: MessagePath {
             binding: Some(BindingKey::new(name("telemetry"), name("cloud"))),
             session: name("plant"),

@@ -83,8 +83,7 @@ pub struct FoundIncidents {
 impl RecordedTime {
     /// A time that the clock has shown in this boot.
     pub fn new(shown: Timestamp, clock: &ClockHistory) -> Self {
-        let period = clock.stamp(MessageId::new(shown, [0; 10])).clock_period();
-        Self(shown.as_millis(), period)
+        Self(shown.as_millis(), clock.period_at(shown))
     }
 
     pub(crate) fn corrected(self, clock: &ClockHistory) -> Timestamp {

@@ -1,11 +1,8 @@
 //! The options that choose messages. Every command that finds messages or acts on them has the same ones.
 
-use std::fs::File;
-use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-use anyhow::{Context as _, ensure};
 use bridge_control::{EntryId, MessageState};
 use bridge_core::{InvalidName, MessageId, Name, Reason, TopicFilter};
 use bridge_dlq_admin::types::MessageQuery;
@@ -18,8 +15,6 @@ use super::time::{self, TimeArg};
 use crate::exit::UsageError;
 
 const HEADING: &str = "Which messages";
-/// No MQTT packet is larger.
-const MAX_PAYLOAD: u64 = 256 << 20;
 
 /// The options that choose messages.
 #[derive(Debug, Args)]
@@ -166,18 +161,7 @@ impl SelectionArgs {
         let Some(path) = &self.payload_file else {
             return Ok(None);
         };
-        let mut payload = Vec::new();
-        let mut read = |file: &mut dyn Read| file.take(MAX_PAYLOAD + 1).read_to_end(&mut payload);
-        let size = match path.to_str() {
-            Some("-") => read(&mut io::stdin()),
-            _ => File::open(path).and_then(|mut file| read(&mut file)),
-        };
-        let size = size.with_context(|| format!("cannot read {}", path.display()))?;
-        let path = path.display();
-        ensure!(
-            size as u64 <= MAX_PAYLOAD,
-            "{path} is larger than any payload"
-        );
+        let payload = super::read_payload_file(path)?;
         Ok(Some(PayloadDigest::of(&payload)))
     }
 

@@ -91,10 +91,11 @@ pub(super) fn run(args: &ExplainArgs) -> anyhow::Result<ExitCode> {
     }
     let topic = Topic::parse(topic)
         .with_context(|| format!("`{topic}` is not the topic of one message"))?;
-    let read = |path: &PathBuf| {
-        std::fs::read(path).with_context(|| format!("cannot read {}", path.display()))
-    };
-    let payload = args.payload_file.as_ref().map(read).transpose()?;
+    let payload = args
+        .payload_file
+        .as_deref()
+        .map(crate::args::read_payload_file)
+        .transpose()?;
     let message = payload
         .or(args.payload.clone().map(String::into_bytes))
         .map(|payload| {

@@ -22,6 +22,8 @@ mod demo;
 mod deployment;
 mod docs;
 mod import;
+#[cfg(target_os = "linux")]
+mod limits;
 mod offline;
 mod steps;
 #[cfg(all(feature = "full", feature = "kafka"))]

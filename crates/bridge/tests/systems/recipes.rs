@@ -9,6 +9,7 @@ mod fleet;
 mod gateway;
 mod meters;
 mod tables;
+mod truth;
 
 use std::fs;
 use std::path::Path;

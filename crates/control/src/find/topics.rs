@@ -130,7 +130,7 @@ impl Control {
             let _turn = turn;
             let damaged = trail.visit(&query, |record| {
                 if record.cause.is_none() && !record.is_resent && !record.is_emitted() {
-                    let received = query.clock.arrival(record.id, record.received()).time;
+                    let (received, _) = record.true_times(&query.clock);
                     let id = record.original.unwrap_or(record.id);
                     table.add(&record.message_path.topic, received, id);
                 }

@@ -227,13 +227,14 @@ impl ControlShared {
 
 fn left(record: TrailRecord, clock: &ClockHistory) -> FoundMessage {
     let entry = record.message_path.binding.clone().zip(record.entry);
+    let (received, ended) = record.true_times(clock);
     FoundMessage {
         id: record.id,
         cause: record.cause,
         original: record.original.filter(|_| !record.is_emitted()),
         is_resent: record.is_resent,
         is_emitted: record.is_emitted(),
-        received: clock.arrival(record.id, record.received()).time,
+        received,
         binding: record.message_path.binding,
         session: record.message_path.session,
         topic: record.message_path.topic,
@@ -242,7 +243,7 @@ fn left(record: TrailRecord, clock: &ClockHistory) -> FoundMessage {
         size: record.size,
         digest: Some(record.digest).filter(|it| *it != PayloadDigest::default()),
         place: MessageLocation::Left {
-            ended: clock.arrival(record.id, record.ended).time,
+            ended,
             took: record.took,
             outcome: record.outcome,
             digest: record.digest,

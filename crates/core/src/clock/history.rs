@@ -241,6 +241,11 @@ impl ClockHistory {
         period.map_or(id, |period| id.with_clock_period(period))
     }
 
+    /// The [period](MessageId::clock_period) in which the clock has just shown `now`.
+    pub fn period_at(&self, now: Timestamp) -> u32 {
+        self.stamp(MessageId::new(now, [0; 10])).clock_period()
+    }
+
     /// The [ordered time](ArrivalTime::ordered) for `now`, which the clock has just shown.
     pub fn ordered(&self, now: Timestamp) -> Timestamp {
         let ordered = self.with(|record| Some(record.period_in_use(now.0)?.ordered(now.0)));

@@ -26,14 +26,14 @@ use crate::request::{self, Path, Query};
 use crate::types::{JobView, MessageQuery, ResendRequest};
 
 /// The request is a part of the record of the job, which is written again and again.
-const MAX_IDS: usize = 1_000;
+pub(super) const MAX_IDS: usize = 1_000;
 const MAX_RATE: u32 = 1_000_000;
 /// How often a replica looks for resends that no replica is running.
 const RESUME_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A request as the record of its job has it.
 #[derive(Debug, Serialize, Deserialize)]
-struct RecordedRequest {
+pub(super) struct RecordedRequest {
     binding: String,
     /// The time from which its ages count, in milliseconds.
     at: u64,
@@ -66,11 +66,8 @@ pub(crate) async fn resend(
     request: Request,
 ) -> Result<Response, Problem> {
     query.end()?;
-    let recorded = RecordedRequest {
-        binding: format!("{route}/{binding}"),
-        at: app.clock.wall().as_millis(),
-        request: request::json(request).await?,
-    };
+    let request = request::json(request).await?;
+    let recorded = RecordedRequest::new(format!("{route}/{binding}"), app.clock.wall(), request);
     let resend = recorded.validate(&app.control)?;
     if app.has_shared_queue() && !resend.dry_run && app.control.is_on_standby_for(&resend.binding) {
         return Err(Problem::on_standby());
@@ -111,21 +108,33 @@ async fn resume(
     let recorded = RecordedRequest::deserialize(interrupted.request())
         .map_err(|error| Problem::new(ProblemKind::Invalid, error.to_string()))?;
     let resend = recorded.validate(control)?;
-    // The name has a space, so no token can have it.
-    let actor = Actor {
-        name: "the bridge".to_owned(),
-        via: format!("the interrupted job {}", interrupted.id()),
-        role: None,
-        peer: None,
-        offline: false,
-    };
+    let actor = the_bridge(format!("the interrupted job {}", interrupted.id()));
     let record = auditor.record(actor, "resend", &resend.about);
     let start = |audited: Arc<JobAudit>| control.resume_resend(interrupted, resend, audited);
     JobAudit::start(record, start).await.map(drop)
 }
 
+/// The actor of what the bridge does by itself. Its name has a space, so no token can have it.
+pub(super) fn the_bridge(via: String) -> Actor {
+    Actor {
+        name: "the bridge".to_owned(),
+        via,
+        role: None,
+        peer: None,
+        offline: false,
+    }
+}
+
 impl RecordedRequest {
-    fn validate(&self, control: &Control) -> Result<Resend, Problem> {
+    pub(super) const fn new(binding: String, now: Timestamp, request: ResendRequest) -> Self {
+        Self {
+            binding,
+            at: now.as_millis(),
+            request,
+        }
+    }
+
+    pub(super) fn validate(&self, control: &Control) -> Result<Resend, Problem> {
         let (request, now) = (&self.request, Timestamp::from_millis(self.at));
         let binding = self.binding.parse::<BindingKey>();
         let binding = binding.map_err(|_| bridge_control::ControlError::NoSuchBinding)?;

@@ -183,6 +183,15 @@ mod tests {
         }
     }
 
+    /// Field case 289.
+    #[test]
+    fn a_token_file_is_read_as_an_editor_saves_it() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "\u{feff}correct-horse-battery\r\n\r\n").unwrap();
+        let token = TokenOrigin::File(file.path().to_owned()).open().current();
+        assert!(Result::as_ref(&token).unwrap().is("correct-horse-battery"));
+    }
+
     #[test]
     fn a_token_matches_only_its_exact_text_and_debug_hides_it() {
         let text = "correct-horse-battery";

@@ -31,6 +31,9 @@ pub enum InvalidProto {
         "`google.protobuf.Any` is not supported; declare the field as `bytes` in a copy of the file"
     )]
     Any,
+    /// The file has no type.
+    #[error("the file declares no message")]
+    Empty,
     /// The name is wrong, or is missing and the file has several types. These are the types of the file.
     #[error("name one of the message types of the file: {}", .0.join(", "))]
     Name(Vec<String>),
@@ -72,6 +75,7 @@ impl ProtobufType {
         match (fitting.next(), fitting.next()) {
             (Some(only), None) if has_any(only) => Err(InvalidProto::Any),
             (Some(only), None) => Ok(Self(only.clone())),
+            _ if types.is_empty() => Err(InvalidProto::Empty),
             _ => Err(InvalidProto::Name(
                 types.iter().map(|it| it.full_name().to_owned()).collect(),
             )),

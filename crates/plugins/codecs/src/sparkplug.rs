@@ -18,9 +18,13 @@ mod session;
 mod value;
 
 use std::cell::Cell;
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::io::Read as _;
 
-use bridge_core::{DurableState, StepArrivalKind, StepError, StepInput, Timestamp, Topic};
+use bridge_core::{
+    DurableState, Message, SequencePosition, StepArrivalKind, StepError, StepInput, Timestamp,
+    Topic,
+};
 use flate2::read::{GzDecoder, ZlibDecoder};
 use prost::Message as _;
 use prost::bytes::Bytes;
@@ -210,6 +214,25 @@ impl<'a> SparkplugTopic<'a> {
             dead,
         })
     }
+}
+
+/// The place of `message` among those of its node. `None` for a command, and for the state of a host.
+pub fn sequence_position(message: &Message) -> Option<SequencePosition> {
+    let topic = SparkplugTopic::parse(&message.topic).ok()??;
+    if topic.kind.ends_with("CMD") {
+        return None;
+    }
+    let mut sender = DefaultHasher::new();
+    (topic.prefix, topic.group, topic.node).hash(&mut sender);
+    // The step reports a payload that cannot be read.
+    let parsed = read(&message.payload).unwrap_or_default();
+    let seq = parsed.seq.filter(|_| topic.kind != "NDEATH");
+    Some(SequencePosition {
+        sender: sender.finish(),
+        number: seq.and_then(|it| u8::try_from(it % 256).ok()),
+        time: parsed.timestamp,
+        begins: topic.kind == "NBIRTH",
+    })
 }
 
 /// Takes `units` from the work that is left.

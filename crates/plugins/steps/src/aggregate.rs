@@ -232,7 +232,10 @@ impl Aggregate {
         let estimate = input.received.estimate.filter(|_| !input.has_own_time());
         let mut time = estimate.map_or(input.time(), EventTime::from);
         // The counts of readings without a time of their own are in the order of their arrival, also if the clock of
-        // the bridge was set back.
+        // the bridge was set back. If that clock was far ahead, the earlier counts give way.
+        if !input.has_own_time() && series.next_count_time() > Some(input.latest_plausible()) {
+            series.move_counts_before(time);
+        }
         if let Some(next) = series.next_count_time().filter(|_| !input.has_own_time())
             && (is_doubted || next.since(time) <= step.forget_after)
         {

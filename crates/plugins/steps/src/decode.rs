@@ -4,11 +4,13 @@ use std::time::Duration;
 
 #[cfg(feature = "protobuf")]
 use bridge_codecs::protobuf::{InvalidProto, ProtobufType};
-use bridge_codecs::sparkplug::{SparkplugError, SparkplugTopic, rebirth_request};
+use bridge_codecs::sparkplug::{
+    SparkplugError, SparkplugTopic, rebirth_request, sequence_position,
+};
 use bridge_config::types::{FilePath, duration, short_for};
 use bridge_core::{
-    Durability, InvalidStep, OutputFormat, Payload, Step, StepError, StepInput, StepOutput,
-    StepState,
+    Durability, InvalidStep, Message, OutputFormat, Payload, SequencePosition, Step, StepError,
+    StepInput, StepOutput, StepState,
 };
 use bytes::Bytes;
 use schemars::JsonSchema;
@@ -187,6 +189,10 @@ impl Step for Decode {
         }
     }
 
+    fn sequence_position(&self, message: &Message) -> Option<SequencePosition> {
+        self.whole_node.then(|| sequence_position(message))?
+    }
+
     fn splits(&self) -> bool {
         self.format == DecodedFormat::SparkplugValues
     }
@@ -203,7 +209,7 @@ impl Step for Decode {
 #[cfg(feature = "protobuf")]
 fn compile(file: &FilePath, message: Option<&str>) -> Result<ProtobufType, InvalidStep> {
     ProtobufType::compile(&file.0, message).map_err(|error| match error {
-        InvalidProto::File(_) | InvalidProto::Any => {
+        InvalidProto::File(_) | InvalidProto::Any | InvalidProto::Empty => {
             InvalidStep::new(error, "").in_field("proto_file")
         }
         InvalidProto::Name(_) => {
@@ -283,5 +289,9 @@ impl Step for SparkplugRebirth {
 
     fn durability(&self) -> Durability {
         Durability::Lookup
+    }
+
+    fn sequence_position(&self, message: &Message) -> Option<SequencePosition> {
+        self.0.whole_node.then(|| sequence_position(message))?
     }
 }

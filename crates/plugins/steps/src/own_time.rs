@@ -5,8 +5,10 @@ use std::time::Duration;
 
 use bridge_config::types::{Expression, duration, short_for};
 use bridge_core::{
-    DeviceFault, EventTime, InvalidStep, Step, StepError, StepInput, StepOutput, StepState,
+    DeviceFault, Durability, DurableState, EventTime, InvalidStep, Step, StepError, StepInput,
+    StepOutput, StepState, Timestamp,
 };
+use bytes::Bytes;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -18,6 +20,8 @@ use crate::time_reader::{StatedTime, TimeReader, TimeUnit};
 const FRESH_NANOS: i128 = 60_000_000_000;
 /// How much the interval of a device may vary.
 const JITTER_NANOS: i128 = 5_000_000_000;
+/// How long the times from the repeated hour stay on disk. A backlog or an outage does not count.
+const KEEP_HISTORY: Duration = Duration::from_hours(24);
 
 /// Names the reading's own time, which later steps and `{time}` use in place of the time of arrival.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
@@ -58,6 +62,7 @@ pub struct OwnTime {
     max_age: Duration,
     on_wrong_clock: Option<WrongClockPolicy>,
     key: StateKey,
+    from: Expression,
 }
 
 impl OwnTime {
@@ -74,6 +79,7 @@ impl OwnTime {
             max_age: settings.max_age,
             on_wrong_clock: settings.on_wrong_clock,
             key: StateKey::new("key", settings.key)?,
+            from: settings.from,
         })
     }
 }
@@ -104,7 +110,14 @@ fn choose(
         // Readings may arrive out of order, so a time that is up to half an hour earlier than the
         // last one still follows it.
         Some([last, ..]) if earlier - last <= shift => later - last <= last - earlier,
-        _ => later.abs_diff(arrival) <= earlier.abs_diff(arrival),
+        _ if is_fresh(later, arrival) => true,
+        // The device reports less often than the hour is long.
+        Some([last, before, _]) if last - before > shift => {
+            let expected = last + (last - before);
+            later.abs_diff(expected) < earlier.abs_diff(expected)
+        }
+        // It is the first reading of the device in the repeated hour.
+        _ => false,
     };
     if is_later && is_possible {
         later
@@ -129,8 +142,11 @@ impl Step for OwnTime {
             StatedTime::Absolute(nanos) => checked(nanos),
             StatedTime::Local { earlier, later } => {
                 let key = self.key.of(input)?;
-                let history = state.recall(&key).and_then(|known| {
-                    let times: [[u8; 8]; 3] = known.value.as_chunks().0.try_into().ok()?;
+                let is_repeated = earlier != later;
+                let known = state.recall(&key).map(|it| it.value);
+                let known = known.or_else(|| state.durable().ok()?.load(&key));
+                let history = known.and_then(|known| {
+                    let times: [[u8; 8]; 3] = known.as_chunks().0.try_into().ok()?;
                     Some(times.map(u64::from_le_bytes))
                 });
                 let wide = history.map(|times| times.map(i128::from));
@@ -139,7 +155,12 @@ impl Step for OwnTime {
                 if let Some(nanos) = time.map(EventTime::as_nanos) {
                     let before = history.map_or(nanos, |[last, ..]| last);
                     let times = [nanos, before, arrival.as_nanos()];
-                    state.remember(&key, times.map(u64::to_le_bytes).concat().into());
+                    let times = Bytes::from(times.map(u64::to_le_bytes).concat());
+                    state.remember(&key, times.clone());
+                    if is_repeated && let Ok(durable) = state.durable() {
+                        // Without room on disk, the copy in memory is still right until a restart.
+                        let _ = durable.save(&key, times, Some(KEEP_HISTORY));
+                    }
                 }
                 time
             }
@@ -164,5 +185,27 @@ impl Step for OwnTime {
                 plausible.end()
             ))),
         }
+    }
+
+    fn durability(&self) -> Durability {
+        if self.reader.has_repeated_hours() {
+            Durability::Optional
+        } else {
+            Durability::Volatile
+        }
+    }
+
+    fn state_name(&self) -> &str {
+        &self.from.0
+    }
+
+    fn on_timer(
+        &self,
+        key: &[u8],
+        _: Timestamp,
+        state: &mut dyn DurableState,
+    ) -> Result<(), StepError> {
+        state.delete(key);
+        Ok(())
     }
 }

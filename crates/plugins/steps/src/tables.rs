@@ -41,6 +41,8 @@ pub struct Table {
     rows: Vec<RowPlace>,
     /// The names of the columns of a CSV file, whose rows are lists of strings.
     columns: Option<Vec<Bytes>>,
+    /// Whether the file writes its lookup values like `1,900`. They are stored without the separators.
+    has_grouped_numbers: bool,
     digest: [u8; 32],
 }
 
@@ -148,6 +150,8 @@ impl Table {
     /// The JSON of the row with this key.
     pub(crate) fn row(&self, key: &[u8]) -> Option<Bytes> {
         let key = without_zero_fraction(key);
+        let ungrouped = self.has_grouped_numbers.then(|| ungrouped(key)).flatten();
+        let key = ungrouped.as_deref().unwrap_or(key);
         let found = self
             .rows
             .binary_search_by(|row| row.key(&self.data).cmp(key));
@@ -286,7 +290,34 @@ impl TableBuilder {
         Ok(())
     }
 
-    fn finish(self, columns: Option<Vec<Bytes>>, digest: [u8; 32]) -> Result<Table, InvalidStep> {
+    /// Removes the separators of thousands, if all lookup values are whole numbers. Returns whether one had any.
+    fn ungroup_keys(&mut self) -> bool {
+        let keys = || self.rows.iter().map(|row| row.key(&self.data));
+        let mut others = keys()
+            .filter(|key| !key.iter().all(u8::is_ascii_digit))
+            .peekable();
+        if others.peek().is_none() || !others.all(|key| ungrouped(key).is_some()) {
+            return false;
+        }
+        for row in &mut self.rows {
+            let digits = ungrouped(row.key(&self.data));
+            let key = self.data.get_mut(range(row.key_start, row.json_start));
+            if let Some((digits, key)) = digits.zip(key)
+                && let Some((unused, end)) = key.split_at_mut_checked(key.len() - digits.len())
+            {
+                end.copy_from_slice(&digits);
+                row.key_start += u32::try_from(unused.len()).unwrap_or(0);
+            }
+        }
+        true
+    }
+
+    fn finish(
+        mut self,
+        columns: Option<Vec<Bytes>>,
+        digest: [u8; 32],
+    ) -> Result<Table, InvalidStep> {
+        let has_grouped_numbers = self.ungroup_keys();
         let (data, mut rows) = (Bytes::from(self.data.into_boxed_slice()), self.rows);
         rows.sort_unstable_by_key(|row| (row.key(&data), row.key_start));
         let mut pairs = rows.iter().zip(rows.iter().skip(1));
@@ -306,6 +337,7 @@ impl TableBuilder {
             data,
             rows,
             columns,
+            has_grouped_numbers,
             digest,
         })
     }
@@ -318,6 +350,23 @@ fn without_zero_fraction(key: &[u8]) -> &[u8] {
         (number @ [_, ..], b".0" | b".00" | b",0" | b",00") => number,
         _ => key,
     }
+}
+
+/// The digits of a whole number with separators of thousands, such as `1,900` or `1.900,00`.
+fn ungrouped(key: &[u8]) -> Option<Vec<u8>> {
+    let key = str::from_utf8(key).ok()?;
+    let key = key
+        .strip_suffix(".00")
+        .or_else(|| key.strip_suffix(",00"))
+        .unwrap_or(key);
+    let separator = key.chars().find(|it| !it.is_ascii_digit())?;
+    let (first, rest) = key.split_once(separator)?;
+    let is_group = |group: &str| group.len() == 3 && group.bytes().all(|it| it.is_ascii_digit());
+    let is_grouped = (matches!(separator, ',' | '.' | '\'' | '’') || separator.is_whitespace())
+        && (1..=3).contains(&first.len())
+        && !first.starts_with('0')
+        && rest.split(separator).all(is_group);
+    is_grouped.then(|| key.replace(separator, "").into_bytes())
 }
 
 /// The number of the line that has the byte `at`.

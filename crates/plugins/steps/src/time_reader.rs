@@ -98,6 +98,13 @@ impl TimeReader {
         })
     }
 
+    /// Whether a local time can have two meanings.
+    pub(crate) fn has_repeated_hours(&self) -> bool {
+        self.zone
+            .as_ref()
+            .is_some_and(|it| it.to_fixed_offset().is_err())
+    }
+
     pub(crate) fn stated(&self, input: &StepInput<'_>) -> Result<StatedTime, Failure> {
         let text = match self.from.output(input)? {
             Val::TStr(text) => text.to_vec(),

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bridge_core::{
-    Durability, DurableState, InvalidStep, RaisedAlarm, Step, StepError, StepInput, StepOutput,
-    StepState, Timestamp,
+    Durability, DurableState, InvalidStep, Message, RaisedAlarm, SequencePosition, Step, StepError,
+    StepInput, StepOutput, StepState, Timestamp,
 };
 use serde_json::Value;
 
@@ -106,6 +106,10 @@ impl Step for StepWithTables {
 
     fn outputs_arrival(&self, input: &StepInput<'_>) -> bool {
         self.step.outputs_arrival(input)
+    }
+
+    fn sequence_position(&self, message: &Message) -> Option<SequencePosition> {
+        self.step.sequence_position(message)
     }
 
     fn state_name(&self) -> &str {

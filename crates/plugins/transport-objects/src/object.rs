@@ -159,4 +159,12 @@ mod tests {
         assert_eq!(folder("/../a//./b"), "%2E%2E/a/%2E/b");
         assert_eq!(folder("site/date=2026-03-01"), "site/date=2026-03-01");
     }
+
+    /// Field case 282. The template has encoded these values.
+    #[test]
+    fn a_value_in_a_folder_is_encoded_once() {
+        let folder = |path| folder(&Topic::parse(path).unwrap()).to_string();
+        assert_eq!(folder("sms/%2B4930123456"), "sms/%2B4930123456");
+        assert_eq!(folder("a%2Fb/%23/100%25"), "a%2Fb/%23/100%25");
+    }
 }

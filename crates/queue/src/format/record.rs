@@ -359,6 +359,7 @@ const fn encode_reason(reason: Reason) -> [u8; 2] {
         Reason::InvalidBundle => [17, 0],
         Reason::SuspectedTooLarge => [18, 0],
         Reason::Unrouted => [19, 0],
+        Reason::ClockCorrected => [20, 0],
     }
 }
 

@@ -6,12 +6,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, Envelope, FilterTrie, Message, Name, RetainedRecords, SourceExchange,
-    StepArrivalKind, StoredMessage, Topic, TopicFilter,
+    BindingKey, Durability, Envelope, FilterTrie, Message, Name, RetainedRecords, SequencePosition,
+    SourceExchange, Step, StepArrivalKind, StoredMessage, Topic, TopicFilter,
 };
 use bridge_trail::{ReceiveKind, TrailKey};
 
 use super::named_headers;
+use super::taken::TakenMessage;
 use crate::delivery::binding::RunningBinding;
 use crate::delivery::binding::in_one_order;
 use crate::steps::{BindingSteps, EmittedResult, RouteState, RouteSteps};
@@ -48,6 +49,8 @@ pub(super) struct RouteTable {
     steps: BTreeMap<BindingKey, BindingSteps>,
     /// The steps of each route that has durable ones, and the index of that route.
     durable: Vec<(Arc<RouteSteps>, usize)>,
+    /// The steps that may need messages in the order of their sender, by the index of their route.
+    ordering: BTreeMap<usize, Vec<Arc<dyn Step>>>,
     /// The retired bindings of these routes. They get no new messages, only the last results of
     /// their own steps.
     unfed: Vec<Arc<RunningBinding>>,
@@ -131,6 +134,14 @@ impl RouteTable {
             let running = chosen.filter_map(|(key, _)| topology.bindings.get(&key).cloned());
             running.collect()
         };
+        let ordering = all().zip(0..).filter_map(|(route, index)| {
+            let own = route.bindings.iter().flat_map(|it| &it.steps);
+            let steps = route.steps.iter().chain(own).map(|it| it.step.clone());
+            let steps: Vec<_> = steps
+                .filter(|it| it.durability() == Durability::Lookup)
+                .collect();
+            (!steps.is_empty()).then_some((index, steps))
+        });
         let unfed = bindings_that(|route, spec| !route.feeds(spec));
         Self {
             steps: fed
@@ -138,6 +149,7 @@ impl RouteTable {
                 .filter_map(|it| Some((it.queue_key.clone(), it.steps()?)))
                 .collect(),
             unfed,
+            ordering: ordering.collect(),
             retired: bindings_that(|route, spec| route.retired || spec.retired),
             retirement: topology.retirement.clone(),
             durable: steps.filter(|(steps, _)| steps.state.is_some()).collect(),
@@ -271,6 +283,18 @@ impl RouteTable {
             }
         }
         bindings
+    }
+
+    /// The place of a message among those of its sender, if a step of its routes needs them in order.
+    pub(super) fn sequence_position(&self, taken: &TakenMessage) -> Option<SequencePosition> {
+        if self.ordering.is_empty() {
+            return None;
+        }
+        let routes = self.filters.matching(taken.routed_topic());
+        let steps = routes.iter().filter_map(|index| self.ordering.get(index));
+        steps
+            .flatten()
+            .find_map(|step| step.sequence_position(&taken.delivery.message))
     }
 
     /// Whether a binding is storing the first copy of a repeated message of QoS 2.

@@ -292,7 +292,10 @@ impl BindingFacts<'_> {
             (.., Some(refusals))
                 if matches!(
                     refusals.reason,
-                    Reason::InvalidBundle | Reason::TopicInvalid | Reason::TooManyHops
+                    Reason::InvalidBundle
+                        | Reason::TopicInvalid
+                        | Reason::TooManyHops
+                        | Reason::ClockCorrected
                 ) =>
             {
                 Symptom::new(

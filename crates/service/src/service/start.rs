@@ -8,7 +8,9 @@ use std::time::Duration;
 
 use bridge_control::Controller;
 use bridge_core::{Backoff, Clock, StateStore, process_task};
-use bridge_dlq_admin::{Admin, AdminSocket, Monitor, resume_resends};
+use bridge_dlq_admin::{
+    Admin, AdminSocket, Monitor, remake_after_clock_corrections, resume_resends,
+};
 use bridge_files::StateFolder;
 use bridge_runtime::{QueueRecorder, Runtime, RuntimeParts};
 use bridge_trail::Trail;
@@ -202,6 +204,8 @@ impl Service {
         if config.archive.is_some() {
             let resuming = resume_resends(self.control(), self.clock.clone());
             self.background.spawn_on(resuming, &self.listeners());
+            let remaking = remake_after_clock_corrections(self.control(), self.clock.clone());
+            self.background.spawn_on(remaking, &self.listeners());
         }
         self.listen(config, listeners)?;
         // The first checkpoint is sent at once, so its binding has to run by now.

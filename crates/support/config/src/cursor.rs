@@ -20,6 +20,9 @@ use crate::schema::Schema;
 use crate::secrets;
 use crate::yaml::{self, MapEntry, Node, Value};
 
+/// The variables of a file may add this many bytes to it.
+const MAX_GROWTH: usize = 4 << 20;
+
 /// Further errors or warnings are not noted, so that a file of garbage is refused quickly.
 const MAX_DIAGNOSTICS: usize = 500;
 
@@ -51,6 +54,9 @@ pub(crate) struct ReadState {
     pub(crate) fields: HashMap<String, Vec<String>>,
     pub(crate) schemas: HashMap<TypeId, Rc<Schema>>,
     references: References,
+    /// By how many bytes variables have made the values longer, and the paths of these values.
+    growth: usize,
+    expanded: HashSet<String>,
     /// The fields that name a file or a folder, by their paths.
     pub(crate) files: BTreeMap<String, PathBuf>,
 }
@@ -321,7 +327,7 @@ impl<'a> Cursor<'a> {
             let references = references.filter_map(|text| text.get(text.find("${")?..));
             let host = field.has_variable().then(|| self.host());
             let host = host.filter(|host| host.permits(&field.path, field.written()));
-            found.extend(references.filter_map(|text| substitute(text, host).ok()?));
+            found.extend(references.filter_map(|text| substitute(text, host, MAX_GROWTH).ok()?));
             if secrets::is_credential_header(name) {
                 let value = field.peek();
                 found.extend(value.rsplit(' ').next().map(str::to_owned));
@@ -463,7 +469,26 @@ impl<'a> Cursor<'a> {
     /// The text with its variables replaced, as far as the host permits; `None` if it has none.
     pub(crate) fn substituted(&self) -> Result<Option<String>, (Range<usize>, ParseError)> {
         let may_read = self.written().contains("${") && self.note_reference();
-        substitute(self.written(), may_read.then(|| self.host()))
+        let host = may_read.then(|| self.host());
+        if !may_read || self.document.state.borrow().expanded.contains(&self.path) {
+            return substitute(self.written(), host, MAX_GROWTH);
+        }
+        let mut state = self.document.state.borrow_mut();
+        let text = substitute(
+            self.written(),
+            host,
+            MAX_GROWTH.saturating_sub(state.growth),
+        );
+        match &text {
+            Ok(Some(text)) => {
+                state.growth += text.len().saturating_sub(self.written().len());
+                state.expanded.insert(self.path.clone());
+            }
+            // Then all further values fail at once.
+            Err((_, ParseError::VariablesTooLarge)) => state.growth = MAX_GROWTH,
+            _ => {}
+        }
+        text
     }
 
     /// Notes that this value comes from outside of the file. Returns whether the host permits it.

@@ -39,12 +39,13 @@ pub trait Host {
 }
 
 /// Returns the text with its variables replaced; `None` if it has no variables. Without a `host`,
-/// a variable becomes its default or a stand-in.
+/// a variable becomes its default or a stand-in. The text may grow by `room` bytes.
 ///
 /// An error comes with the range of bytes in `text` that it is about.
 pub(crate) fn substitute(
     text: &str,
     host: Option<&dyn Host>,
+    room: usize,
 ) -> Result<Option<String>, (std::ops::Range<usize>, ParseError)> {
     if !text.contains('$') {
         return Ok(None);
@@ -97,6 +98,9 @@ pub(crate) fn substitute(
             (Some(Ok(value)), Some(_)) if !value.is_empty() => out.push_str(&value),
             (_, Some(default)) => out.push_str(default),
             (None, None) => return Err((range, ParseError::VariableUnset(name.to_owned()))),
+        }
+        if out.len() > text.len() + room {
+            return Err((range, ParseError::VariablesTooLarge));
         }
         found = true;
         rest = after;

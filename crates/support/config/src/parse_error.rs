@@ -26,6 +26,10 @@ pub(crate) enum ParseError {
     TooDeep { line: usize },
     #[error("this line is indented with a tab")]
     TabIndent,
+    #[error("this looks like a space, but is the character U+{:04X}", u32::from(*.0))]
+    OtherSpace(char),
+    #[error("this line is the fence of a code block")]
+    CodeFence,
     #[error("this line has no `:` after its name")]
     NoColon,
     #[error("a second document begins here")]
@@ -50,6 +54,8 @@ pub(crate) enum ParseError {
     VariableUnclosed,
     #[error("this is not the name of a variable")]
     VariableName,
+    #[error("the variables in this file expand to too much data: the limit is 4 MiB")]
+    VariablesTooLarge,
 }
 
 impl ParseError {
@@ -72,6 +78,10 @@ impl ParseError {
             Self::Directory => "name the file in it, for example `bridge.yaml`",
             Self::NotUtf8 => "save it as UTF-8",
             Self::Empty => "begin with config/minimal.yaml, or see `mqtt-bridge schema`",
+            Self::OtherSpace(_) => {
+                "type a plain space in its place; web pages and chats put such characters into a text"
+            }
+            Self::CodeFence => "remove the lines with three backticks",
             Self::TabIndent => "indent with spaces: YAML allows no tabs there",
             Self::Syntax(info) if info.contains("mapping values") => {
                 "a value that contains `: ` needs quotes; or this line is indented wrongly"

@@ -150,6 +150,7 @@ pub(crate) fn parse(source: &SourceFile) -> Result<Node, Located> {
         ParseError::Syntax(_) if tab(&at).is_some() => {
             (tab(&at).unwrap_or(at), ParseError::TabIndent)
         }
+        ParseError::Syntax(_) if let Some(pasted) = pasted_text(source.text(), at.start) => pasted,
         ParseError::Syntax(info)
             if info.contains("expected key") || info.contains("mapping values") =>
         {
@@ -160,6 +161,22 @@ pub(crate) fn parse(source: &SourceFile) -> Result<Node, Located> {
         }
         problem => (at, problem),
     })
+}
+
+/// What a copy from a web page has left in the line with the byte `at`.
+fn pasted_text(text: &str, at: usize) -> Option<Located> {
+    let start = text.get(..at)?.rfind('\n').map_or(0, |end| end + 1);
+    let line = text.get(start..)?.lines().next()?;
+    if line.starts_with("```") {
+        return Some((start..start + 1, ParseError::CodeFence));
+    }
+    let mut letters = line.char_indices();
+    let (offset, space) = letters.find(|(_, it)| it.is_whitespace() && !it.is_ascii())?;
+    let first = start + offset;
+    Some((
+        first..first + space.len_utf8(),
+        ParseError::OtherSpace(space),
+    ))
 }
 
 fn read(source: &SourceFile) -> Result<Node, Located> {

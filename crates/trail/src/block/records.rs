@@ -239,6 +239,7 @@ impl<'a> RecordBlock<'a> {
                 is_resent: original.is_some_and(|(_, is_resent)| *is_resent),
                 message_path: message_path.clone(),
                 ended: *ended,
+                clock_period: columns.clock_periods.get(&at).copied(),
                 took: *took,
                 entry: columns.entries.get(&at).copied(),
                 outcome: *columns.outcomes.get(at)?,
@@ -293,6 +294,7 @@ struct BlockColumns {
     entries: HashMap<usize, Seq>,
     /// With whether the message was resent.
     originals: HashMap<usize, (MessageId, bool)>,
+    clock_periods: HashMap<usize, u32>,
 }
 
 impl BlockColumns {
@@ -353,6 +355,16 @@ impl BlockColumns {
                 Ok(())
             })?;
         }
+        let mut clock_periods = HashMap::new();
+        if !reader.is_empty() {
+            read_exceptions(&mut reader, count, |at, bytes| {
+                let period = bytes
+                    .try_into()
+                    .map_err(|_| DecodeError("a period has 4 bytes"))?;
+                clock_periods.insert(at, u32::from_le_bytes(period));
+                Ok(())
+            })?;
+        }
         let time = |(end, took)| (Timestamp::from_millis(end), Duration::from_micros(took));
         Ok(Self {
             times: times.into_iter().map(time).collect(),
@@ -362,6 +374,7 @@ impl BlockColumns {
             causes,
             entries,
             originals,
+            clock_periods,
         })
     }
 }

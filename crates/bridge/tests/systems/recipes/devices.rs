@@ -12,14 +12,14 @@ use tokio::process::Command;
 use crate::PROGRAM;
 
 /// The servers of the recipes, with the table of their page.
-struct DeviceServers {
-    plant: Mosquitto,
+pub(super) struct DeviceServers {
+    pub(super) plant: Mosquitto,
     database: Postgres,
-    influx: InfluxDb,
+    pub(super) influx: InfluxDb,
 }
 
 impl DeviceServers {
-    async fn start() -> Self {
+    pub(super) async fn start() -> Self {
         let (plant, mut database, influx) =
             tokio::join!(Mosquitto::start(), Postgres::start(), InfluxDb::start());
         database.require_no_password().await;
@@ -34,7 +34,7 @@ impl DeviceServers {
         servers
     }
 
-    async fn run(&self, name: &str) -> Recipe {
+    pub(super) async fn run(&self, name: &str) -> Recipe {
         let text =
             read(&format!("config/devices/{name}.yaml")).replace(":5432/plant", ":5432/bridge");
         // The readings of the tests have fixed times, which get older.
@@ -54,7 +54,7 @@ impl DeviceServers {
         Recipe::of_text(PROGRAM, text, &ports).await
     }
 
-    async fn points(&self, query: &str) -> Value {
+    pub(super) async fn points(&self, query: &str) -> Value {
         let path = format!("/query?db=plant&epoch=ms&q={query}");
         let response =
             http::request_within(TIMEOUT, self.influx.port(), "POST", &path, &[], "").await;
@@ -63,7 +63,7 @@ impl DeviceServers {
     }
 
     /// The rows of a device, as `name=value`.
-    async fn latest(&self, device: &str) -> String {
+    pub(super) async fn latest(&self, device: &str) -> String {
         let rows = "SELECT string_agg(name || '=' || value, ' ' ORDER BY name COLLATE \"C\") \
             FROM (SELECT device, name, value::text FROM latest UNION SELECT device, name, \
                 CASE quality WHEN 'good' THEN value::text ELSE quality END FROM latest_metrics) both_tables";
@@ -84,9 +84,9 @@ async fn five_families_of_devices_fill_postgresql_and_influxdb_without_a_dead_le
     };
     let families = [
         ("tasmota", vec![
-            ("tele/plug/SENSOR", tasmota("12:00:00", "45")),
+            ("tele/plug/SENSOR", tasmota("11:00:00", "45")),
             ("tele/plug/SENSOR", r#"{"Time":"1970-01-01T00:00:12","Switch1":"ON"}"#.into()),
-            ("tele/plug/SENSOR", tasmota("12:05:00", "46.5") + "\0"),
+            ("tele/plug/SENSOR", tasmota("11:05:00", "46.5") + "\0"),
         ], "plug", "ENERGY_Power=46.5 ENERGY_Voltage_0=231 ENERGY_Voltage_1=229 Switch1=1", 7, "ENERGY_Power", json!([[1_784_109_600_000_u64, 45], [1_784_109_900_000_u64, 46.5]])),
         ("zigbee2mqtt", vec![
             ("zigbee2mqtt/bridge/logging", r#"{"level":"info","message":"x"}"#.into()),

@@ -270,9 +270,21 @@ async fn i42_the_messages_of_a_boot_in_1970_do_not_count_as_older_than_the_archi
         says(&found, "2026-07-15T11:0") && !says(&found, "1970-"),
         "{found:?}"
     );
-    // The book lists this under "Known failures". When it is corrected, no result has that year.
-    let results = gateway.run("find meters/1 --state delivered --json").await;
-    assert!(says(&results, "1970-"), "{results:?}");
+    let results = "find meters/1 --state delivered --since 2026-07-15T10:00:00Z --json";
+    let results: Value = serde_json::from_slice(&gateway.run(results).await.stdout).unwrap();
+    let all = gateway.run("find meters/1 --state delivered --json").await;
+    assert!(!says(&all, "1970-"), "{all:?}");
+    // Only the first boot has made results before ten.
+    let all: Value = serde_json::from_slice(&all.stdout).unwrap();
+    let is_later = |it: &&Value| it["received"].as_str() > Some("2026-07-15T10");
+    let later: Vec<_> = all["messages"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(is_later)
+        .collect();
+    assert!(later.len() > 2, "{all}");
+    assert_eq!(results["messages"].as_array().unwrap().len(), later.len());
 }
 
 #[tokio::test]
@@ -428,14 +440,15 @@ async fn i42_no_point_with_a_wrong_time_leaves_after_the_clock_is_corrected() {
         .recipe
         .command("bindings resume readings/history")
         .await;
-    until_status(&gateway.recipe.installation, "step_failed").await;
-    assert!(
-        gateway
-            .follow_advice("readings/history")
-            .await
-            .status
-            .success()
-    );
+    wait_until("the point is made again", TIMEOUT, || {
+        !hours_of(&influx, "2").is_empty()
+    })
+    .await;
+    wait_for("its dead letter is gone", TIMEOUT, async || {
+        let found = gateway.run("dead-letters list --json").await;
+        (found.status.success() && !says(&found, "clock_corrected")).then_some(())
+    })
+    .await;
     assert_eq!(hours_of(&influx, "2"), [10]);
 }
 

@@ -190,6 +190,19 @@ impl CounterHistory {
         self.readings.last().map(|it| it.point.time)
     }
 
+    /// Moves the readings whose time is `now` or later to even distances between the last other one and `now`. None
+    /// is moved before `earliest`.
+    pub(super) fn move_before(&mut self, now: EventTime, earliest: EventTime) {
+        let kept = self.readings.partition_point(|it| it.point.time < now);
+        let (kept, moved) = self.readings.split_at_mut(kept);
+        let mut time = kept.last().map_or(now, |it| it.point.time.max(earliest));
+        let distance = now.since(time) / u32::try_from(moved.len() + 1).unwrap_or(u32::MAX);
+        for reading in moved {
+            time = time.after(distance);
+            reading.point.time = time;
+        }
+    }
+
     /// The value of the latest reading that counts.
     pub(super) fn last_count(self) -> Option<BigDecimal> {
         let Curve(points) = self.curve();

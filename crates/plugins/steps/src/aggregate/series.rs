@@ -88,6 +88,14 @@ impl Series {
         Some(latest.max()?.after(NANOSECOND))
     }
 
+    /// Takes the counts back that lie behind `now`, unless a window that has them is final.
+    pub(super) fn move_counts_before(&mut self, now: EventTime) {
+        if self.watermark < now {
+            let counters = self.counters.values_mut();
+            counters.for_each(|it| it.move_before(now, self.watermark));
+        }
+    }
+
     pub(super) fn has_unsent(&self) -> bool {
         self.windows.iter().any(TimeWindow::is_unsent) || self.has_unopened_gap()
     }

@@ -313,7 +313,14 @@ fn to_number(value: Metered) -> ValR<Metered> {
     let digits = value.as_str()?.trim_ascii();
     if digits.len() > MAX_DIGITS || !digits.parse().is_ok_and(f64::is_finite) {
         charge(if digits.len() > 18 { 3000 } else { 0 });
-        return Err(error("cannot parse this string as a number"));
+        let is_written_for_people = digits.len() <= MAX_DIGITS
+            && digits.contains(',')
+            && digits.ends_with(|it: char| it.is_ascii_digit());
+        return Err(error(if is_written_for_people {
+            r#"cannot parse this string as a number, because it has a comma; for a decimal comma, write `sub(","; ".") | tonumber`"#
+        } else {
+            "cannot parse this string as a number"
+        }));
     }
     Metered::from_num(digits)
 }

@@ -22,9 +22,6 @@ use crate::guard;
 
 /// The longest expression, in bytes.
 const MAX_SOURCE_BYTES: usize = 8 * 1024;
-/// The parser and the compiler of jaq may recurse once for each byte. Only the part of this stack that
-/// they use becomes memory.
-const COMPILER_STACK: usize = MAX_SOURCE_BYTES * 16 * 1024;
 
 /// The name under which the expression is compiled.
 const MAIN: &str = "_expression";
@@ -108,7 +105,9 @@ impl Program {
         }
         let mut variables = VARIABLES.to_vec();
         variables.retain(|(name, _)| source.contains(name));
-        let filter = stacker::grow(COMPILER_STACK, || compile(source, &variables, is_condition))?;
+        let filter = stacker::grow(compiler_stack(source), || {
+            compile(source, &variables, is_condition)
+        })?;
         Ok(Self {
             source: source.to_owned(),
             filter,
@@ -160,12 +159,18 @@ impl fmt::Debug for Program {
     }
 }
 
+/// The parser and the compiler of jaq may recurse once for each byte, also in the built-in definitions. Only the part
+/// of this stack that they use becomes memory.
+const fn compiler_stack(source: &str) -> usize {
+    (source.len() + 512) * 16 * 1024
+}
+
 /// The tables that `source` reads; none if it is no expression.
 pub(crate) fn table_names(source: &str) -> BTreeSet<String> {
     if !source.contains("lookup") || source.len() > MAX_SOURCE_BYTES {
         return BTreeSet::new();
     }
-    stacker::grow(COMPILER_STACK, || {
+    stacker::grow(compiler_stack(source), || {
         let term = load::parse(source, |parser| parser.term());
         let names = looked_up(&mut term.unwrap_or_default());
         names.into_iter().flatten().map(str::to_owned).collect()
@@ -177,7 +182,7 @@ pub(crate) fn table_columns(source: &str) -> Vec<(&str, &str)> {
     if !source.contains("lookup") || source.len() > MAX_SOURCE_BYTES {
         return Vec::new();
     }
-    stacker::grow(COMPILER_STACK, || {
+    stacker::grow(compiler_stack(source), || {
         let term = load::parse(source, |parser| parser.term());
         looked_up_columns(&mut term.unwrap_or_default())
     })

@@ -6,7 +6,7 @@ use std::mem::take;
 use jaq_core::load::lex::StrPart;
 use jaq_core::load::parse::{BinaryOp, Pattern, Term};
 use jaq_core::ops::{Cmp, Math};
-use jaq_core::path::{Opt, Part};
+use jaq_core::path::{Opt, Part, Path};
 
 use crate::failure::MAX_DEPTH;
 
@@ -108,28 +108,81 @@ pub(super) fn looked_up<'s>(term: &mut ParsedTerm<'s>) -> Vec<Option<&'s str>> {
     names
 }
 
-/// The table and the column of each `lookup("table"; key).column` in `term`, also with a `|` in between.
+/// The table and the column of each field that `term` reads of a row: behind `lookup("table"; key)`, behind a `|`
+/// after it, or of a variable that has its result.
 pub(super) fn looked_up_columns<'s>(term: &mut ParsedTerm<'s>) -> Vec<(&'s str, &'s str)> {
-    let mut found: Vec<_> = children(term)
-        .into_iter()
-        .flat_map(looked_up_columns)
-        .collect();
-    let (row, path) = match &*term {
-        Term::Path(row, path) => (row, path),
-        Term::BinOp(row, BinaryOp::Pipe(None), next) => match &**next {
-            Term::Path(start, path) if matches!(**start, Term::Id) => (row, path),
-            _ => return found,
-        },
-        _ => return found,
+    let (table, columns) = match term {
+        Term::Path(row, path) => (table_of(row), Vec::from_iter(first_field(path))),
+        Term::BinOp(row, BinaryOp::Pipe(pattern), next) if let Some(table) = table_of(row) => {
+            let columns = match pattern {
+                None => fields_of_input(next),
+                Some(Pattern::Var(name)) => fields_of_variable(next, name),
+                Some(_) => Vec::new(),
+            };
+            (Some(table), columns)
+        }
+        _ => (None, Vec::new()),
     };
-    if let Term::Call("lookup", arguments) = &**row
-        && let Some(table) = arguments.first().and_then(plain_string)
-        && let Some((Part::Index(index), _)) = path.0.first()
-        && let Some(column) = plain_string(index)
-    {
-        found.push((table, column));
+    let own = columns
+        .into_iter()
+        .filter_map(|column| Some((table?, column)));
+    let inner = children(term).into_iter().flat_map(looked_up_columns);
+    own.chain(inner).collect()
+}
+
+/// The table whose row `term` gives, also with a default behind `//`.
+fn table_of<'s>(term: &ParsedTerm<'s>) -> Option<&'s str> {
+    match term {
+        Term::Call("lookup", arguments) => plain_string(arguments.first()?),
+        Term::BinOp(row, BinaryOp::Alt, _) => table_of(row),
+        _ => None,
     }
+}
+
+fn first_field<'s>(path: &Path<ParsedTerm<'s>>) -> Option<&'s str> {
+    match path.0.first()? {
+        (Part::Index(index), _) => plain_string(index),
+        _ => None,
+    }
+}
+
+fn fields_of_input<'s>(term: &mut ParsedTerm<'s>) -> Vec<&'s str> {
+    let mut found = Vec::new();
+    match term {
+        Term::Path(start, path) if matches!(**start, Term::Id) => {
+            return Vec::from_iter(first_field(path));
+        }
+        Term::BinOp(first, BinaryOp::Pipe(None), _) => return fields_of_input(first),
+        // These run their parts on other values.
+        Term::Call(..) | Term::Fold(..) | Term::TryCatch(..) => return found,
+        Term::BinOp(
+            _,
+            BinaryOp::Assign | BinaryOp::Update | BinaryOp::UpdateMath(_) | BinaryOp::UpdateAlt,
+            _,
+        ) => return found,
+        Term::Obj(fields) => {
+            let short = fields.iter().filter(|(_, value)| value.is_none());
+            found.extend(short.filter_map(|(name, _)| plain_string(name)));
+        }
+        _ => {}
+    }
+    found.extend(children(term).into_iter().flat_map(fields_of_input));
     found
+}
+
+fn fields_of_variable<'s>(term: &mut ParsedTerm<'s>, variable: &str) -> Vec<&'s str> {
+    match term {
+        Term::Path(start, path) if matches!(**start, Term::Var(name) if name == variable) => {
+            Vec::from_iter(first_field(path))
+        }
+        Term::BinOp(value, BinaryOp::Pipe(Some(Pattern::Var(name))), _) if *name == variable => {
+            fields_of_variable(value, variable)
+        }
+        _ => children(term)
+            .into_iter()
+            .flat_map(|it| fields_of_variable(it, variable))
+            .collect(),
+    }
 }
 
 fn plain_string<'s>(term: &ParsedTerm<'s>) -> Option<&'s str> {

@@ -308,6 +308,53 @@ fn i38_a_backlog_that_arrives_in_the_repeated_hour_keeps_its_times() {
 }
 
 #[test]
+fn i43_a_backlog_that_begins_in_the_repeated_hour_is_read_in_order() {
+    let steps = r#"steps: [time: { from: ., zone: Europe/Berlin }, transform: '$time | strftime("%H:%M")']"#;
+    for (times, expected) in [
+        (
+            ["26T02:30", "26T02:45", "26T02:00"],
+            ["00:30", "00:45", "01:00"],
+        ),
+        (
+            ["25T22:30", "26T00:30", "26T02:30"],
+            ["20:30", "22:30", "00:30"],
+        ),
+        (
+            ["25T20:30", "25T23:30", "26T02:30"],
+            ["18:30", "21:30", "00:30"],
+        ),
+        (
+            ["25T21:30", "26T00:30", "26T02:30"],
+            ["19:30", "22:30", "01:30"],
+        ),
+    ] {
+        let messages = times.map(|time| format!("payload: 2025-10-{time}:00"));
+        let expected = expected.map(|it| format!("'{it}'"));
+        let test = test(
+            &messages.each_ref().map(String::as_str),
+            &expected.each_ref().map(String::as_str),
+        );
+        let test = format!("    start: 2025-10-26T06:00:00Z\n{test}");
+        let output = check(steps, "session: cloud", &test);
+        assert!(output.contains("tests 1"), "{output}");
+    }
+}
+
+/// Field case 272.
+#[test]
+fn i43_a_counter_keeps_its_count_through_a_long_silence() {
+    let steps = "steps: [aggregate: { every: 365d, idle: 1h, value: ., kind: counter }, transform: .increase]";
+    let messages = ["payload: '1000'", "payload: '1500', after: 40d"];
+    let test = test(&messages, &["'0'", "'500'"]);
+    let output = check(
+        steps,
+        "session: cloud",
+        &format!("    start: 2026-01-01T00:00:00Z\n{test}"),
+    );
+    assert!(output.contains("tests 1"), "{output}");
+}
+
+#[test]
 fn equal_readings_count_each_unless_they_are_declared_to_be_duplicates() {
     for (duplicates, sum) in [("count", "3"), ("drop", "2")] {
         let steps = format!(

@@ -299,16 +299,24 @@ fn i42_false_counts_near_each_other_or_near_the_beginning_change_no_total() {
     }
 }
 
-/// The book lists this under "Known failures". When it is corrected, no window has more than two readings.
 #[test]
-fn known_failure_counts_without_a_time_gather_in_one_window_after_the_clock_was_ahead() {
-    let sent = (0..20).map(|number| {
-        let shown = BEGIN + number * QUARTER + i64::from(number == 2) * 10 * QUARTER;
-        ((shown, number * 1_000), time(shown).into())
-    });
-    let windows = increases(MemoryState::default(), sent, "15m");
-    assert_eq!(windows.values().sum::<i64>(), 19_000);
-    assert!(windows.values().any(|it| *it > 5_000), "{windows:?}");
+fn i42_counts_without_a_time_keep_their_windows_after_the_clock_was_ahead() {
+    for (wrong, quarters) in [
+        (2..3, 10),
+        (12..13, 10),
+        (12..13, 90),
+        (12..17, 6),
+        (0..1, 10),
+    ] {
+        let sent = (0..40).map(|number| {
+            let shown = BEGIN + (number + i64::from(wrong.contains(&number)) * quarters) * QUARTER;
+            ((shown, number * 1_000), time(shown).into())
+        });
+        let windows = increases(MemoryState::default(), sent, "15m");
+        assert_eq!(windows.values().sum::<i64>(), 39_000, "{wrong:?}");
+        let is_even = windows.values().all(|it| (0..=2_000).contains(it));
+        assert!(is_even, "{wrong:?}: {windows:?}");
+    }
 }
 
 #[test]

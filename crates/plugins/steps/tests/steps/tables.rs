@@ -70,10 +70,47 @@ fn a_csv_file_is_read_as_people_and_spreadsheets_save_it() {
 
 #[test]
 fn a_column_in_other_letters_is_named_before_a_message_comes() {
-    for source in [r#"lookup("t"; .).name"#, r#"{a: (lookup("t"; .) | .name)}"#] {
-        let refusal = step(source, read("t.csv", "ID,Name\n1,Ada", None).unwrap()).unwrap_err();
+    let table = || read("t.csv", "ID,Name\n1,Ada", None).unwrap();
+    for source in [
+        r#"lookup("t"; .name).Name"#,
+        r#"lookup("t"; .) | .name = .Name | .name"#,
+        r#"lookup("t"; .) as $row | .name"#,
+    ] {
+        assert!(step(source, table()).is_ok(), "{source}");
+    }
+    for source in [
+        r#"lookup("t"; .).name"#,
+        r#"{a: (lookup("t"; .) | .name)}"#,
+        r#"map(lookup("t"; .) | [.ID, .name])"#,
+        r#"(lookup("t"; .) // {}) | {name}"#,
+        r#"lookup("t"; .id) as $row | .customer = $row.name"#,
+    ] {
+        let refusal = step(source, table()).unwrap_err();
         assert!(refusal.remedy.contains("\"Name\""), "{refusal:?}");
     }
+}
+
+#[test]
+fn whole_lookup_values_may_have_separators_of_thousands() {
+    for number in ["1,900", "1.900", "1\u{a0}900", "1'900", "1.900,00"] {
+        let text = format!("id;name\n17;Ada\n{number};Grace\n");
+        let mut find = finder(read("t.csv", text, None).unwrap());
+        assert!(find("17").contains("Ada"), "{number}");
+        for key in ["1900".to_owned(), format!("\"{number}\"")] {
+            assert!(find(&key).contains("Grace"), "{number} {key}");
+        }
+    }
+    // These are no whole numbers.
+    let mut find = finder(read("t.csv", "id;name\n1.25;Ada\n1.900;Grace\n", None).unwrap());
+    assert_eq!(find("1900"), "null");
+}
+
+#[test]
+fn a_decimal_comma_is_named() {
+    let table = read("t.csv", "id;price\n17;0,31\n", None).unwrap();
+    let mut chain =
+        TestChain::of_shared(step(r#"lookup("t"; .).price | tonumber"#, table).unwrap());
+    assert!(chain.run("17").unwrap_err().contains("decimal comma"));
 }
 
 #[test]

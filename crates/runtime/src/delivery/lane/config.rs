@@ -178,8 +178,11 @@ impl LaneConfig {
         let received = self.clock.arrival(stored.id, stored.received);
         if received.is_corrected && self.has_arrival_in_payload(stored) {
             let why = "not sent: a step has put the time of arrival into this message, and the clock was corrected since; \
-                       `mqtt-bridge resend ID` with this entry id makes it again from the archive, and a redrive sends it as it is";
-            return Err(MappingError::Template(Reason::StepFailed, why.to_owned()));
+                       the bridge makes it again if the archive has its original, and a redrive sends it as it is";
+            return Err(MappingError::Template(
+                Reason::ClockCorrected,
+                why.to_owned(),
+            ));
         }
         let Envelope {
             headers,
@@ -293,6 +296,7 @@ impl LaneConfig {
             let sent_to = sent_to.unwrap_or_else(|| self.sent_to(stored));
             TrailRecord {
                 entry,
+                clock_period: stored.emitted_by().map(|_| self.clock.period_at(ended)),
                 ..TrailRecord::of(
                     stored,
                     (self.key.clone(), Some(sent_to)),

@@ -42,6 +42,8 @@ fn what_people_type_is_read_or_named() {
     for (from, to, words) in [
         ("topics: [", "topics: [“a/+/b”, ", "typographic quote"),
         ("topics: [", "topics: [a/+/b\u{a0}, ", "invisible character"),
+        ("data_dir: ", "data_dir:\u{a0}", "U+00A0"),
+        ("# ", "```yaml\n# ", "code block"),
         (
             "client_id:",
             "password: ‘hunter2’, client_id:",

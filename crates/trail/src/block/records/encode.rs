@@ -15,11 +15,13 @@ use crate::record::{MessageOutcome, MessagePath, OutcomeKind, PayloadDigest, Tra
 const FULL_RECORDS: usize = MAX_RECORDS / 4;
 /// It also ends after this many bytes of topics, because encoding makes several copies of them.
 const MAX_TOPIC_BYTES: usize = 1 << 20;
+/// A reader expects this many sparse columns, also if they are empty.
+const REQUIRED_SPARSE_COLUMNS: usize = 3;
 
 /// The columns of a block of records that is not written yet.
 ///
-/// In the block, "the other columns" are those from `ends` to `originals`, in the order of these fields.
-/// The last one is left out if it is empty.
+/// In the block, "the other columns" are those from `ends` to `clock_periods`, in the order of these fields.
+/// Of the last two, those that end the block empty are left out.
 #[derive(Debug, Default)]
 pub(crate) struct RecordColumns {
     /// Milliseconds after the end of the previous record. The first record counts from the earliest
@@ -39,6 +41,7 @@ pub(crate) struct RecordColumns {
     entries: SparseColumn,
     /// The ids of originals, with one more byte after a resend.
     originals: SparseColumn,
+    clock_periods: SparseColumn,
 
     digests: Vec<[u8; 8]>,
     /// The key of each record, up to the last record that has one.
@@ -74,9 +77,8 @@ impl RecordColumns {
     /// About how much memory the records take, in bytes.
     pub(crate) fn bytes(&self) -> usize {
         let dense: usize = self.dense().iter().map(|it| it.len()).sum();
-        let sparse = [&self.outcomes, &self.causes, &self.entries, &self.originals];
         dense
-            + sparse.iter().map(|it| it.bytes.len()).sum::<usize>()
+            + self.sparse().iter().map(|it| it.bytes.len()).sum::<usize>()
             + size_of_val(&*self.digests)
             + size_of_val(&*self.path_numbers)
             + size_of_val(&*self.keys)
@@ -93,6 +95,16 @@ impl RecordColumns {
             &self.arrivals,
             &self.ids,
             &self.sizes,
+        ]
+    }
+
+    const fn sparse(&self) -> [&SparseColumn; 5] {
+        [
+            &self.outcomes,
+            &self.causes,
+            &self.entries,
+            &self.originals,
+            &self.clock_periods,
         ]
     }
 
@@ -163,6 +175,9 @@ impl RecordColumns {
         if let Some(entry) = record.entry {
             self.entries.push(at, &entry.get().to_le_bytes());
         }
+        if let Some(period) = record.clock_period {
+            self.clock_periods.push(at, &period.to_le_bytes());
+        }
         if let Some(original) = record.original {
             let mark: &[u8] = if record.is_resent { &[1] } else { &[] };
             self.originals
@@ -214,11 +229,12 @@ impl RecordColumns {
         for column in self.dense() {
             columns.extend_from_slice(column);
         }
-        let originals = Some(&self.originals).filter(|it| it.count > 0);
-        for column in [&self.outcomes, &self.causes, &self.entries]
-            .into_iter()
-            .chain(originals)
-        {
+        let sparse = self.sparse();
+        let used = sparse
+            .iter()
+            .rposition(|it| it.count > 0)
+            .map_or(0, |last| last + 1);
+        for column in sparse.iter().take(used.max(REQUIRED_SPARSE_COLUMNS)) {
             put_varint(&mut columns, column.count);
             columns.extend_from_slice(&column.bytes);
         }

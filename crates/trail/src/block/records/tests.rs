@@ -19,7 +19,7 @@ prop_compose! {
         id in any::<[u8; 16]>(), cause in any::<Option<[u8; 16]>>(), topic in 0..4_u8,
         ended in any::<u64>(), took in 0..u64::MAX / 1_000, size in any::<u64>(),
         digest in any::<[u8; 8]>(), outcome in 0..5_u8, entry in any::<Option<u64>>(),
-        key in prop::option::of(".{1,20}"), original in any::<Option<([u8; 16], bool)>>(),
+        key in prop::option::of(".{1,20}"), (original, clock_period) in any::<(Option<([u8; 16], bool)>, Option<u32>)>(),
     ) -> TrailRecord {
         let outcome = match outcome {
             0 => MessageOutcome::DeadLetter(Reason::Broker(ReasonCode::NOT_AUTHORIZED)),
@@ -32,7 +32,7 @@ prop_compose! {
             original: original.map(|it| MessageId::from_bytes(it.0)),
             is_resent: original.is_some_and(|it| it.1), message_path: message_path(topic),
             ended: Timestamp::from_millis(ended), took: Duration::from_micros(took), outcome, size,
-            digest: PayloadDigest(digest), entry: entry.map(Seq::new), key,
+            digest: PayloadDigest(digest), entry: entry.map(Seq::new), key, clock_period,
         }
     }
 }

@@ -9,8 +9,8 @@ use bridge_queue::{Journal, JournalOptions};
 use bridge_runtime::ConditionType as Type;
 use bridge_testkit::systems::HttpApp;
 use bridge_testkit::{
-    Behaviour, Mosquitto, Proxy, RawClient, RawPublish, ScriptedBroker, ShiftedClock, TestConfig,
-    wait_for,
+    Behaviour, Mosquitto, PortLease, Proxy, RawClient, RawPublish, ScriptedBroker, ShiftedClock,
+    TestConfig, http, wait_for,
 };
 
 use super::views::{Views, admin_section, command, with_admin};
@@ -29,6 +29,7 @@ pub(super) async fn all(views: &Views) {
         overloaded(views),
         retired(views),
         unrouted(views),
+        refused_request(views),
         unrecognised_replays(views),
         slow_catch_up(views),
         different_brokers(views),
@@ -234,6 +235,24 @@ async fn unrouted(views: &Views) {
     prometheus
         .until("BridgeMessagesDropped", Some(port), true)
         .await;
+}
+
+async fn refused_request(views: &Views) {
+    let (cloud, lease) = (Mosquitto::start().await, PortLease::take());
+    let yaml = format!(
+        "{}
+sessions: {{ hooks: {{ url: 'http://127.0.0.1:{}/in' }}, cloud: {{ url: '{}', client_id: b }} }}
+routes:
+  all: {{ from: {{ session: hooks, topics: [a] }}, bindings: {{ out: {{ session: cloud }} }} }}
+",
+        admin_section(),
+        lease.port(),
+        cloud.url()
+    );
+    let bridge = BridgeBuilder::from_yaml(&yaml).start().await;
+    let answer = http::request(lease.port(), "POST", "/in/b", &[], "1").await;
+    assert_eq!(answer.unwrap().status, 404);
+    views.show(&bridge, Type::RequestsRefused, "/in/b").await;
 }
 
 async fn failing_step(views: &Views) {

@@ -383,6 +383,50 @@ async fn i38_old_sparkplug_data_never_gets_the_names_of_a_new_birth() {
 }
 
 #[tokio::test]
+async fn i43_swapped_sparkplug_messages_keep_their_names_and_a_real_gap_ends_them() {
+    let steps =
+        "steps: [decode: sparkplug_values, filter: '.value > 0', transform: '{name, value}']";
+    let env = Fixture::start(|config| config.route(steps)).await;
+    let mut receiver = env.subscriber().await;
+    let node = SparkplugNode { births: 0 };
+    let birth = RawPublish::new("spBv1.0/g/NBIRTH/n", node.birth(*FIRST, 0));
+    let data = |seq| {
+        let payload = SparkplugNode::data(*FIRST + seq, seq, seq);
+        RawPublish::new("spBv1.0/g/NDATA/n", payload)
+    };
+    env.publish([birth]).await;
+    env.publish([1, 3, 2, 4, 7, 6, 5].map(data)).await;
+    for value in 1..=7 {
+        let expected = json!({ "name": node.name_of(value), "value": value });
+        assert_eq!(next(&mut receiver).await, expected);
+    }
+    env.publish([data(9)]).await;
+    env.until("data behind a gap", |it| it.dead_letters == 1)
+        .await;
+}
+
+#[tokio::test]
+async fn i43_a_backlog_in_the_repeated_hour_is_read_in_order_across_a_restart() {
+    let steps = r#"steps: [time: { from: .t, zone: Europe/Berlin, max_age: 9000d }, transform: '[$time | todate]']"#;
+    let builder = Fixture::builder(|config| config.route(steps));
+    let mut env = builder
+        .replace("qos: 2", "qos: 1")
+        .between_persistent_brokers()
+        .await;
+    let mut receiver = env.subscriber().await;
+    for (local, utc) in [("02:40", "00:40"), ("02:00", "01:00"), ("02:20", "01:20")] {
+        let payload = format!(r#"{{"t": "2025-10-26T{local}:00"}}"#);
+        env.publish([RawPublish::new("t/a", payload)]).await;
+        assert_eq!(
+            next(&mut receiver).await,
+            json!([format!("2025-10-26T{utc}:00Z")])
+        );
+        env.bridge.stop().await;
+        env.bridge.start_again().await;
+    }
+}
+
+#[tokio::test]
 async fn status_lists_the_raised_alarms_and_the_devices_with_a_wrong_clock() {
     let env =
         Fixture::start(|config| config.route("steps: [time: .t, alarm: { raise: .v > 80 }]")).await;
