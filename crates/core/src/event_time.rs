@@ -122,9 +122,37 @@ impl fmt::Debug for EventTime {
     }
 }
 
+/// Reads a time as in RFC 2822, unless a name of its zone leaves the offset open. jiff would take `CEST` for UTC,
+/// and `CST` for the time of Chicago.
+pub fn parse_rfc2822(text: &str) -> Option<jiff::Timestamp> {
+    let (without_comment, _) = text.split_once('(').unwrap_or((text, ""));
+    let zone = without_comment
+        .split_whitespace()
+        .next_back()?
+        .to_ascii_uppercase();
+    let is_clear = zone.starts_with(['+', '-'])
+        || [
+            "GMT", "UT", "UTC", "Z", "EST", "EDT", "CDT", "MST", "MDT", "PST", "PDT",
+        ]
+        .contains(&&*zone);
+    let time = jiff::fmt::rfc2822::parse(text).ok().filter(|_| is_clear)?;
+    Some(time.timestamp())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_time_with_an_unclear_name_of_a_zone_is_not_read() {
+        let read = |end| parse_rfc2822(&format!("Wed, 15 Jul 2026 {end}"));
+        for end in ["10:00:00 GMT", "12:00:00 +0200 (CEST)", "06:00 EDT"] {
+            assert_eq!(read(end), "2026-07-15T10:00:00Z".parse().ok(), "{end}");
+        }
+        for end in ["12:00:00 CEST", "18:00:00 CST", "12:00:00 B"] {
+            assert_eq!(read(end), None, "{end}");
+        }
+    }
 
     #[test]
     fn a_number_keeps_its_digits_in_each_spelling() {

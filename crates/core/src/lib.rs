@@ -59,7 +59,7 @@ pub use clock::{
     process_task,
 };
 pub use entry_id::{EntryId, InvalidEntryId};
-pub use event_time::{EventTime, InvalidEventTime, decimal_to_nanos};
+pub use event_time::{EventTime, InvalidEventTime, decimal_to_nanos, parse_rfc2822};
 pub use exchanges::session::{OpenExchanges, SessionExchanges};
 pub use exchanges::{
     ChangeNumber, EntryKey, Exchanges, QueueDigest, SaveProgress, SentStage, SourceExchange,

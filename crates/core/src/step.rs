@@ -230,8 +230,8 @@ pub struct Payload {
     parsed: Rc<OnceCell<Rc<dyn Any>>>,
     /// The reading's own time. Payloads that a step makes of this one inherit it.
     pub time: Option<EventTime>,
-    /// The reading has stated a time that cannot be right, and the file does not let its arrival stand in. No window
-    /// takes it. Payloads that a step makes of this one inherit that.
+    /// The device's time is implausible, and `on_wrong_clock` is not set, so `aggregate` rejects this
+    /// reading. Payloads that a step makes of this one inherit that.
     pub has_wrong_time: bool,
     /// The message expires at this time. Payloads that a step makes of this one inherit it.
     pub deadline: Option<EventTime>,

@@ -378,12 +378,14 @@ impl Template {
         for part in &self.parts {
             let (text, has_levels) = match part {
                 TemplatePart::Literal(text) => (text.into(), true),
-                TemplatePart::Placeholder(field, filters) => (
-                    field
+                TemplatePart::Placeholder(field, filters) => {
+                    let text = field
                         .filtered(filters, context)?
-                        .ok_or(RenderError::MissingValue)?,
-                    !field.reads_message() || filters.iter().any(|it| it.literal().contains('/')),
-                ),
+                        .ok_or(RenderError::MissingValue)?;
+                    let has_levels =
+                        !field.reads_message() || filters.iter().any(|it| it.makes_levels(&text));
+                    (text, has_levels)
+                }
             };
             for c in text.chars() {
                 if matches!(c, '%' | '+' | '#') || (c == '/' && !has_levels) || is_unfit_for_mqtt(c)

@@ -55,8 +55,7 @@ const MIN_MESSAGE_PARTS: u32 = 16;
 /// How often a substitute looks whether the queues have room again.
 const ROOM_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
-/// How often a repeated message looks whether its first copy is stored, and a stop whether messages still wait for
-/// their order.
+/// How often the intake looks again while it waits for something that gives no signal.
 const CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The most that is taken from a source at once. A message counts once for each of its bindings.
@@ -300,33 +299,29 @@ impl Intake {
                 }
             }
 
-            // 2. Get the next message. One that its sender has numbered goes through the resequencer. After a
-            //    stop has begun, no further wait begins.
+            // 2. Get the next message. One that its sender has numbered comes back from the resequencer.
             is_resequencing.store(!taken.resequencer.is_empty(), Ordering::Relaxed);
-            if taken.resequencer.deadline().is_some() {
-                let is_stopping = stop.begun.is_cancelled();
-                let now = if is_stopping {
-                    Duration::MAX
-                } else {
-                    self.clock.monotonic()
-                };
-                taken.resequencer.expire(now);
-            }
-            let mut begins_run = false;
-            let (message, was_numbered) = if let Some(message) = taken.next_in_order() {
-                (message, true)
-            } else if let Some(message) = taken.next().await {
-                (message, false)
+            taken.end_waits(&*self.clock, &stop.begun);
+            let next = taken.next().await;
+            let begins_run = next.is_none();
+            let message = if let Some(message) = next {
+                message
             } else {
-                begins_run = true;
-                let next = self.next(replaced.as_mut(), taken.resequencer.deadline());
+                let deadline = taken.resequencer.deadline();
+                let stall = deadline.and_then(|_| self.stall_deadline());
+                let next = self.next(replaced.as_mut(), stall.into_iter().chain(deadline).min());
                 match unless(&mut stopped, next).await? {
-                    Some(delivery) => (TakenMessage::plain(delivery), false),
+                    Some(delivery) => TakenMessage::plain(delivery),
                     None if taken.resequencer.is_empty() => return None,
-                    None => continue,
+                    None => {
+                        taken
+                            .resequencer
+                            .expire(stall.map_or(Duration::ZERO, |_| Duration::MAX));
+                        continue;
+                    }
                 }
             };
-            if !was_numbered
+            if !message.is_in_order
                 && let Some(position) = self.router.routes().sequence_position(&message)
             {
                 taken.put_in_order(message, position, self.clock.monotonic());
@@ -338,7 +333,7 @@ impl Intake {
             let parts = self.parts_for(&delivery.message, state.fan_out);
             let free = (!begins_run).then(|| self.unsettled.clone().try_acquire_many_owned(parts));
             let free = free.and_then(Result::ok);
-            let may_have_waited = free.is_none() || taken.bundle.is_some() || was_numbered;
+            let may_have_waited = free.is_none() || taken.bundle.is_some() || message.is_in_order;
             let share = if let Some(share) = free {
                 share
             } else {
@@ -366,6 +361,13 @@ impl Intake {
                 taken.run_length = taken.run.len();
             }
         }
+    }
+
+    /// When to end all waits for swapped messages, if the source may be unable to send more. It is acknowledged in
+    /// order, so one message that waits can fill its window.
+    fn stall_deadline(&self) -> Option<Duration> {
+        let window = self.source.flow_control().window();
+        (window.in_use >= window.messages).then(|| self.clock.monotonic() + CHECK_INTERVAL)
     }
 
     /// Waits until no binding is storing an earlier copy of this message. Only then is it known which bindings

@@ -99,7 +99,7 @@ async fn readings_become_rows_in_postgresql_and_a_bad_one_a_dead_letter() {
     let rows = "SELECT sensor, value, now() - measured < '1 min', payload->>'value' FROM readings";
     assert_eq!(database.sql(rows).await, "boiler|21.5|t|21.5");
 
-    // Field case 276: a reading in milliseconds comes twice.
+    // A reading in milliseconds comes twice.
     recipe.settled("readings", "latest", 1, 1).await;
     let time = jiff::Timestamp::now().as_millisecond() + 1_000;
     let newer = format!(r#"{{"value": 22, "time": {time}}}"#);
@@ -261,7 +261,6 @@ async fn a_command_whose_deadline_has_passed_is_dropped_and_find_says_why() {
         .await;
 }
 
-/// Field case 284.
 #[tokio::test]
 async fn i43_a_command_whose_deadline_passes_in_the_queue_is_not_delivered() {
     let (mut plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());

@@ -63,6 +63,14 @@ impl TemplateFilter {
         }
     }
 
+    /// Whether the slashes in the `result` of a placeholder are meant by this filter.
+    pub(super) fn makes_levels(&self, result: &str) -> bool {
+        match self {
+            Self::Default(text) => text == result,
+            _ => self.literal().contains('/'),
+        }
+    }
+
     /// The filter with `mask` in the place of its text. A separator is no secret.
     pub(super) fn masked(&self, mask: &str) -> Self {
         let mut masked = self.clone();

@@ -23,9 +23,10 @@ use crate::types::ResendRequest;
 /// How the trail names the cause of these jobs.
 const VIA: &str = "a correction of the clock";
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_mins(1);
 const JOB_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Remakes each dead letter with the reason `clock_corrected`, and tries that once in a process. Never returns.
+/// Remakes the dead letters with the reason `clock_corrected`. Never returns.
 pub async fn remake_after_clock_corrections(control: Control, clock: Arc<dyn Clock>) {
     let mut remaker = Remaker {
         auditor: Auditor::new(control.trail(), clock.clone()),
@@ -34,22 +35,22 @@ pub async fn remake_after_clock_corrections(control: Control, clock: Arc<dyn Clo
             ..DeadLetterFilter::default()
         },
         tried: BTreeMap::new(),
+        remade: Vec::new(),
+        left: 0,
         control,
         clock,
     };
-    let mut logged = String::new();
     loop {
         sleep(LOOK_INTERVAL).await;
         if remaker.clock.history().has_corrections()
             && let Err(problem) = remaker.remake_new().await
-            && logged != problem.detail()
         {
-            problem.detail().clone_into(&mut logged);
             warn!(
                 event = "remake_failed",
                 error = problem.detail(),
                 "cannot make messages again after a correction of the clock; retrying"
             );
+            sleep(RETRY_DELAY).await;
         }
     }
 }
@@ -61,19 +62,48 @@ struct Remaker {
     filter: DeadLetterFilter,
     /// The latest dead letter of each binding that a resend has handled. A second one would fail in the same way.
     tried: BTreeMap<BindingKey, Seq>,
+    /// Dead letters that are resent, and not yet deleted.
+    remade: Vec<EntryId>,
+    /// How many dead letters the latest look has found that were all tried.
+    left: u64,
 }
 
 impl Remaker {
+    /// A failure at one binding holds up no other.
     async fn remake_new(&mut self) -> Result<(), Problem> {
-        for (binding, entries) in self.new_dead_letters().await? {
-            for entries in entries.rchunks(MAX_IDS) {
-                let is_remade = self.resend(&binding, entries).await?;
-                let latest = entries.first().map(|it| (binding.clone(), it.seq));
-                self.tried.extend(latest);
-                if is_remade {
-                    self.delete(entries).await?;
-                }
+        self.delete_remade().await?;
+        let count = self
+            .control
+            .total(&self.filter, LOOK_INTERVAL)
+            .await?
+            .count();
+        if count == self.left {
+            return Ok(());
+        }
+        let (new, mut result) = (self.new_dead_letters().await?, Ok(()));
+        self.left = if new.is_empty() { count } else { 0 };
+        for (binding, entries) in new {
+            result = result.and(self.remake(&binding, &entries).await);
+        }
+        result
+    }
+
+    /// Dry runs find the `entries` whose originals give a result. So a restart repeats no message.
+    async fn remake(&mut self, binding: &BindingKey, entries: &[EntryId]) -> Result<(), Problem> {
+        let mut parts: Vec<_> = entries.chunks(MAX_IDS).collect();
+        while let Some(part) = parts.pop() {
+            let trial = self.resend(binding, part, true).await?;
+            if is_complete(&trial) {
+                let resent = self.resend(binding, part, false).await?;
+                self.remade
+                    .extend(part.iter().filter(|_| is_complete(&resent)).cloned());
+            } else if trial.done > 0 && part.len() > 1 {
+                parts.extend(part.chunks(part.len().div_ceil(2)));
+                continue;
             }
+            self.tried
+                .extend(part.first().map(|it| (binding.clone(), it.seq)));
+            self.delete_remade().await?;
         }
         Ok(())
     }
@@ -103,29 +133,37 @@ impl Remaker {
         }
     }
 
-    /// Returns whether the originals of all `entries` are in the queue again.
-    async fn resend(&self, binding: &BindingKey, entries: &[EntryId]) -> Result<bool, Problem> {
+    async fn resend(
+        &self,
+        binding: &BindingKey,
+        entries: &[EntryId],
+        dry_run: bool,
+    ) -> Result<JobStatus, Problem> {
         let request = ResendRequest {
             dead_letter_ids: Some(entries.iter().map(ToString::to_string).collect()),
+            dry_run,
             ..ResendRequest::default()
         };
         let recorded = RecordedRequest::new(binding.to_string(), self.clock.wall(), request);
         let resend = recorded.validate(&self.control)?;
+        let action = if dry_run { "search" } else { "resend" };
         let record = self
             .auditor
-            .record(the_bridge(VIA.to_owned()), "resend", &resend.about);
+            .record(the_bridge(VIA.to_owned()), action, &resend.about);
         let start = |audited: Arc<JobAudit>| self.control.resend(resend, audited);
-        self.has_succeeded(JobAudit::start(record, start).await?)
-            .await
+        self.ended(JobAudit::start(record, start).await?).await
     }
 
-    async fn delete(&self, entries: &[EntryId]) -> Result<(), Problem> {
+    async fn delete_remade(&mut self) -> Result<(), Problem> {
+        if self.remade.is_empty() {
+            return Ok(());
+        }
         let deletion = Deletion {
             filter: MessageFilter {
-                entries: entries.to_vec(),
+                entries: self.remade.clone(),
                 ..MessageFilter::default()
             },
-            about: format!("{} dead letters that were made again", entries.len()),
+            about: format!("{} dead letters that were made again", self.remade.len()),
             keeps_archive: true,
             dry_run: false,
             role: DeleteRole::Whole(None),
@@ -134,20 +172,28 @@ impl Remaker {
             .auditor
             .record(the_bridge(VIA.to_owned()), "delete", &deletion.about);
         let start = async |audited: Arc<JobAudit>| self.control.delete_messages(deletion, audited);
-        self.has_succeeded(JobAudit::start(record, start).await?)
-            .await
-            .map(drop)
+        if is_complete(&self.ended(JobAudit::start(record, start).await?).await?) {
+            self.remade.clear();
+        }
+        Ok(())
     }
 
     /// Waits for the end of `job`.
-    async fn has_succeeded(&self, mut job: JobStatus) -> Result<bool, Problem> {
+    async fn ended(&self, mut job: JobStatus) -> Result<JobStatus, Problem> {
         while job.state == JobState::Running {
             sleep(JOB_CHECK_INTERVAL).await;
             let Some(now) = self.control.job(job.id)? else {
-                return Ok(false);
+                break;
             };
             job = now;
         }
-        Ok(job.state == JobState::Done && job.failed_messages() == 0)
+        match job.state {
+            JobState::Failed(failure) => Err(failure.into()),
+            _ => Ok(job),
+        }
     }
+}
+
+fn is_complete(job: &JobStatus) -> bool {
+    job.state == JobState::Done && job.failed_messages() == 0
 }

@@ -183,7 +183,6 @@ mod tests {
         }
     }
 
-    /// Field case 289.
     #[test]
     fn a_token_file_is_read_as_an_editor_saves_it() {
         let file = tempfile::NamedTempFile::new().unwrap();

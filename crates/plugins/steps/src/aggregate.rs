@@ -289,6 +289,13 @@ fn exact(value: &Val) -> Result<BigDecimal, Failure> {
     if json::is_no_value(value) {
         return Err(wrong_value(type_name(&Val::Null)));
     }
+    if matches!(value, Val::TStr(_)) {
+        return Err(Failure::WrongType {
+            field: "value",
+            got: type_name(value),
+            wanted: "a number or an object of numbers; `tonumber` reads a number in a string",
+        });
+    }
     if !matches!(value, Val::Num(_)) {
         return Err(wrong_value(type_name(value)));
     }

@@ -22,7 +22,7 @@ use bytes::Bytes;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::jq::{Program, noting_missing_values};
+use crate::jq::{Program, with_certainty};
 use crate::key::StateKey;
 use crate::{DuplicatePolicy, guard, json};
 
@@ -50,7 +50,7 @@ pub struct AlarmSettings {
     /// A jq expression that is `true` for a reading that raises the alarm, such as `.temp > 80`.
     pub raise: Option<Expression>,
     /// A jq expression that is `true` for a reading that clears it, such as `.temp < 75`. By default, each
-    /// reading that does not raise it, unless it lacks a value that `raise` compares with `<` or `>`.
+    /// reading that does not raise it, unless it has none of the values that `raise` compares with `<` or `>`.
     pub clear: Option<Expression>,
     /// `raise` has to hold for this long.
     #[serde(rename = "for")]
@@ -163,9 +163,12 @@ impl Alarm {
         state: &mut dyn DurableState,
     ) -> Result<Option<MessageId>, StepError> {
         let (mut alarm, time) = (ConditionAlarm::load(key, state), input.time());
-        let (raises, lacks_value) =
-            noting_missing_values(|| guard::run(input, || raise.holds(input)));
-        let raises = raises?;
+        let judge =
+            |condition: &Program| with_certainty(|| guard::run(input, || condition.holds(input)));
+        let (raises, is_certain) = judge(raise)?;
+        if !raises && !is_certain && !alarm.is_raised() {
+            return Ok(None);
+        }
         // The clocks were ahead. Otherwise no reading could clear the alarm until they have caught up.
         if alarm.newest > input.latest_plausible() {
             (alarm.newest, alarm.changed) = (EventTime::default(), alarm.changed.min(time));
@@ -199,7 +202,8 @@ impl Alarm {
         let earlier = due_until.and_then(|until| alarm.change_if_due(until, key, state));
         let (wants_change, delay) = if alarm.is_raised() {
             let clear = self.clear.as_ref().filter(|_| !raises);
-            let clears = clear.map(|clear| guard::run(input, || clear.holds(input)));
+            let clears = clear.map(judge).transpose()?;
+            let clears = clears.map_or(is_certain, |(holds, is_certain)| holds && is_certain);
             let delay = if is_in_doubt {
                 REDELIVERY_DELAY
             } else {
@@ -207,10 +211,7 @@ impl Alarm {
             };
             // If neither `raise` nor `clear` is true, a pending all-clear stays pending.
             let was_cleared = alarm.pending.is_some();
-            (
-                !raises && (clears.transpose()?.unwrap_or(!lacks_value) || was_cleared),
-                delay,
-            )
+            (!raises && (clears || was_cleared), delay)
         } else {
             (raises, self.delay)
         };

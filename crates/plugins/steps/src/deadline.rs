@@ -1,5 +1,7 @@
 //! The step `deadline`, which lets a message expire at a time that its payload names.
 
+use std::ops::Range;
+
 use bridge_config::types::{Expression, short_for};
 use bridge_core::{EventTime, InvalidStep, Step, StepError, StepInput, StepOutput, StepState};
 use schemars::JsonSchema;
@@ -7,6 +9,10 @@ use serde::Deserialize;
 
 use crate::guard;
 use crate::time_reader::{StatedTime, TimeReader, TimeUnit};
+
+/// The years 2286 to 5138, in nanoseconds. A date that is written as 14 digits lands there if it is read as
+/// milliseconds. People write 9999 for "never".
+const MISREAD_NUMBERS: Range<i128> = 10_i128.pow(19)..10_i128.pow(20);
 
 /// Drops a message that arrives after the time that it names, and lets any other one expire then.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
@@ -31,7 +37,13 @@ impl Deadline {
     /// The expression does not compile, or the zone or the format is not valid.
     pub fn new(settings: DeadlineSettings) -> Result<Self, InvalidStep> {
         let zone = settings.zone.as_deref();
-        TimeReader::new(&settings.from, zone, settings.unit, settings.format).map(Self)
+        TimeReader::new(
+            ("deadline", &settings.from),
+            zone,
+            settings.unit,
+            settings.format,
+        )
+        .map(Self)
     }
 }
 
@@ -44,6 +56,11 @@ impl Step for Deadline {
         }
         let (StatedTime::Absolute(nanos) | StatedTime::Local { earlier: nanos, .. }) =
             guard::run(input, || self.0.stated(input))?;
+        if MISREAD_NUMBERS.contains(&nanos) {
+            return Err(StepError::new(
+                "the deadline is centuries away; if it is a date such as 20270110074850, describe it with `format` and `zone`",
+            ));
+        }
         let deadline = EventTime::from_nanos(u64::try_from(nanos.max(0)).unwrap_or(u64::MAX));
         if deadline <= input.received.time.into() {
             return Ok(StepOutput::Drop);

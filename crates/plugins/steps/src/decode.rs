@@ -15,6 +15,7 @@ use bridge_core::{
 use bytes::Bytes;
 use schemars::JsonSchema;
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 
 use crate::guard;
 
@@ -173,9 +174,9 @@ impl Step for Decode {
             let mut output = payload(json);
             if self.format == DecodedFormat::LenientJson
                 && !output.bytes().starts_with(b"{")
-                && !output.bytes().starts_with(b"[")
+                && serde_json::from_slice::<IgnoredAny>(output.bytes()).is_err()
             {
-                // It may be a plain text.
+                // It is a plain text.
                 output.format = Some(OutputFormat::Other);
             }
             Ok(StepOutput::Replace(vec![output]))

@@ -9,10 +9,11 @@ mod paths;
 mod program;
 mod regex;
 mod rewrite;
+mod table_use;
 mod time;
 mod value;
 
-pub(crate) use self::comparison::noting_missing_values;
+pub(crate) use self::comparison::with_certainty;
 pub(crate) use self::lookup::using_tables;
 pub(crate) use self::order::{MAX_EXACT, number_cost, sorted_fields};
 pub(crate) use self::program::{Program, table_columns, table_names};

@@ -94,7 +94,12 @@ fn read_value(
             let integer = parts.is_int().then(|| Num::from_str_radix(digits, 10));
             let decimal = || {
                 charge(10);
-                Num::Dec(Rc::new(digits.to_owned()))
+                // Some libraries write infinity as `1e999`.
+                let float = digits
+                    .contains(['e', 'E'])
+                    .then(|| digits.parse::<f64>().ok());
+                let infinite = float.flatten().filter(|it| it.is_infinite());
+                infinite.map_or_else(|| Num::Dec(Rc::new(digits.to_owned())), Num::Float)
             };
             Val::Num(integer.flatten().unwrap_or_else(decimal))
         }

@@ -71,7 +71,7 @@ impl OwnTime {
     pub fn new(settings: TimeSettings) -> Result<Self, InvalidStep> {
         Ok(Self {
             reader: TimeReader::new(
-                &settings.from,
+                ("time", &settings.from),
                 settings.zone.as_deref(),
                 settings.unit,
                 settings.format,
@@ -158,7 +158,7 @@ impl Step for OwnTime {
                     let times = Bytes::from(times.map(u64::to_le_bytes).concat());
                     state.remember(&key, times.clone());
                     if is_repeated && let Ok(durable) = state.durable() {
-                        // Without room on disk, the copy in memory is still right until a restart.
+                        // The state logs that it has no room. The copy in memory is still right until a restart.
                         let _ = durable.save(&key, times, Some(KEEP_HISTORY));
                     }
                 }

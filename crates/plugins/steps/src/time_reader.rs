@@ -1,7 +1,7 @@
 //! Reads a time from a payload, for the steps `time` and `deadline`.
 
 use bridge_config::types::Expression;
-use bridge_core::{InvalidStep, StepInput, decimal_to_nanos};
+use bridge_core::{InvalidStep, StepInput, decimal_to_nanos, parse_rfc2822};
 use jaq_json::Val;
 use jiff::civil::DateTime;
 use jiff::fmt::strtime::BrokenDownTime;
@@ -35,6 +35,8 @@ pub enum TimeUnit {
 /// Finds a time in a payload, and reads its number or its text.
 #[derive(Debug)]
 pub(crate) struct TimeReader {
+    /// The name of the step.
+    step: &'static str,
     from: Program,
     zone: Option<TimeZone>,
     unit: Option<TimeUnit>,
@@ -77,7 +79,7 @@ pub(crate) fn zone_named(name: &str) -> Result<TimeZone, InvalidStep> {
 
 impl TimeReader {
     pub(crate) fn new(
-        from: &Expression,
+        (step, from): (&'static str, &Expression),
         zone: Option<&str>,
         unit: Option<TimeUnit>,
         format: Option<String>,
@@ -91,6 +93,7 @@ impl TimeReader {
             );
         }
         Ok(Self {
+            step,
             from: compile("from", from)?,
             zone: zone.map(zone_named).transpose()?,
             unit,
@@ -111,7 +114,7 @@ impl TimeReader {
             number @ Val::Num(_) => json::to_vec(&number),
             other => {
                 return Err(Failure::WrongType {
-                    field: "time",
+                    field: self.step,
                     got: type_name(&other),
                     wanted: "a number or a string",
                 });
@@ -141,12 +144,9 @@ impl TimeReader {
             let nanos = decimal_to_nanos(text, unit.digits());
             return Ok(StatedTime::Absolute(nanos.unwrap_or(i128::MAX)));
         }
-        let time = text
-            .parse()
-            .or_else(|_| jiff::fmt::rfc2822::parse(text).map(|it| it.timestamp()));
-        match time {
-            Ok(time) => absolute(time),
-            Err(_) => self.in_zone(text.parse().map_err(|_| UNKNOWN_FORMAT)?),
+        match text.parse().ok().or_else(|| parse_rfc2822(text)) {
+            Some(time) => absolute(time),
+            None => self.in_zone(text.parse().map_err(|_| UNKNOWN_FORMAT)?),
         }
     }
 

@@ -1,5 +1,6 @@
 //! Makes a message of a request, and answers when all bindings have settled it (I07).
 
+use std::collections::HashSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -34,6 +35,9 @@ use crate::idempotency::{KeyedRequest, KnownKeys};
 use crate::login::{ExpectedSecret, authorization};
 use crate::settings::HttpSettings;
 use crate::signature::{SignatureError, SignatureSettings};
+
+/// Each refusal of a further client without a login counts.
+const MAX_ASKED_CLIENTS: usize = 10_000;
 
 /// The status of a request that is not accepted, and the explanation for its client.
 type Declined = (StatusCode, &'static str);
@@ -80,8 +84,8 @@ pub(crate) struct HttpEndpoint {
     throttle: Throttle,
     started: Instant,
     has_logged_origin: AtomicBool,
-    /// The latest request has had no login, and the source has asked for one.
-    has_asked_for_login: AtomicBool,
+    /// The clients whose latest request has had no login, so that the source has asked for one.
+    asked_for_login: Mutex<HashSet<IpAddr>>,
     keys: Mutex<KnownKeys>,
     saves: mpsc::Sender<SaveRequest>,
     /// The largest body in bytes, before and after it is decoded.
@@ -114,7 +118,7 @@ impl HttpEndpoint {
             throttle: Throttle::default(),
             started: Instant::now(),
             has_logged_origin: AtomicBool::new(false),
-            has_asked_for_login: AtomicBool::new(false),
+            asked_for_login: Mutex::default(),
             keys: Mutex::new(keys),
             saves,
             bodies: BodyPools::default(),
@@ -131,7 +135,7 @@ impl HttpEndpoint {
         peer: IpAddr,
     ) -> hyper::http::Result<Response<Full<Bytes>>> {
         let uri = request.uri().clone();
-        let is_expected = self.is_expected_refusal(&request);
+        let is_expected = self.is_expected_refusal(&request, peer);
         let accepted = tokio::select! {
             biased;
             accepted = self.accept(request, peer) => accepted,
@@ -180,16 +184,19 @@ impl HttpEndpoint {
 
     /// Whether the refusal of `request` would be a part of normal operation. A load balancer asks for `/`, and many
     /// clients send their password only after a first 401.
-    fn is_expected_refusal(&self, request: &Request<RequestBody>) -> bool {
+    fn is_expected_refusal(&self, request: &Request<RequestBody>, peer: IpAddr) -> bool {
         if matches!(*request.method(), Method::GET | Method::HEAD) && request.uri() == "/" {
             return true;
         }
-        let lacks_login = self.settings.options.login.username().is_some()
-            && !request.headers().contains_key(AUTHORIZATION);
-        !self
-            .has_asked_for_login
-            .swap(lacks_login, Ordering::Relaxed)
-            && lacks_login
+        if self.settings.options.login.username().is_none() {
+            return false;
+        }
+        let mut asked = self.asked_for_login.lock();
+        if request.headers().contains_key(AUTHORIZATION) {
+            asked.remove(&peer);
+            return false;
+        }
+        asked.len() < MAX_ASKED_CLIENTS && asked.insert(peer)
     }
 
     /// Returns whether the request has an idempotency key.
@@ -372,13 +379,16 @@ impl HttpEndpoint {
             "the path is not a topic: use UTF-8 without +, # and control characters",
         ))?;
         let is_taken = |topic: &Topic| !self.filters.matching(topic).is_empty();
-        if is_taken(&topic) {
-            return Ok(topic);
-        }
         // In `a/+`, the `+` would take an empty level, which no client has sent.
         let with_slash = Topic::parse(&format!("{topic}/")).map_err(|_| NO_ROUTE)?;
-        let is_meant =
-            below.ends_with('/') || !self.filters_with_slash.matching(&with_slash).is_empty();
+        let (is_sent, is_named) = (
+            below.ends_with('/'),
+            !self.filters_with_slash.matching(&with_slash).is_empty(),
+        );
+        if is_taken(&topic) && !(is_sent && is_named) {
+            return Ok(topic);
+        }
+        let is_meant = is_sent || is_named;
         (is_meant && is_taken(&with_slash))
             .then_some(with_slash)
             .ok_or(NO_ROUTE)

@@ -160,7 +160,7 @@ mod tests {
         assert_eq!(folder("site/date=2026-03-01"), "site/date=2026-03-01");
     }
 
-    /// Field case 282. The template has encoded these values.
+    /// The template has encoded these values.
     #[test]
     fn a_value_in_a_folder_is_encoded_once() {
         let folder = |path| folder(&Topic::parse(path).unwrap()).to_string();

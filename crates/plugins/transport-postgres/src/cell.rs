@@ -5,12 +5,11 @@ use std::borrow::Cow;
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::fmt::temporal::DateTimeParser;
+use jiff::tz::TimeZone;
 use serde_json::value::RawValue;
 
 /// An array of PostgreSQL has at most so many dimensions.
 const MAX_DIMENSIONS: usize = 6;
-/// What C, Python, JavaScript and PostgreSQL write for a number that is none.
-const NOT_FINITE: [&str; 3] = ["nan", "inf", "infinity"];
 
 /// The type of a column, as far as its values need care.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,6 +26,8 @@ enum ItemType {
     Instant,
     /// `timestamp` and `date`. They ignore an offset.
     LocalTime,
+    /// `time`, which ignores an offset too.
+    TimeOfDay,
     Json,
     Other,
 }
@@ -39,7 +40,7 @@ pub(crate) enum UnfitValue {
     NoZone,
     /// The database would read `01/02/2026` by its own settings, `IST` as one of three zones, and `now` as its clock.
     #[error(
-        "this is no time that has only one meaning; read it with the step `time`, and write `{{time}}`"
+        "this time could be read in several ways; read it with the step `time`, and write `{{time}}`"
     )]
     UnclearTime,
     #[error("the list has more than {MAX_DIMENSIONS} dimensions")]
@@ -57,6 +58,7 @@ impl ColumnType {
             "real" | "double precision" | "numeric" => ItemType::Fraction,
             "timestamp with time zone" => ItemType::Instant,
             "timestamp without time zone" | "date" => ItemType::LocalTime,
+            "time without time zone" => ItemType::TimeOfDay,
             "json" | "jsonb" => ItemType::Json,
             _ => ItemType::Other,
         };
@@ -77,7 +79,7 @@ impl ColumnType {
         }
         // Anything but a JSON list may be an array as PostgreSQL writes it.
         let Ok(items) = serde_json::from_str::<Vec<&RawValue>>(text) else {
-            return Ok(Some(text.into()));
+            return self.item.array_literal(text).map(Some);
         };
         let mut array = String::with_capacity(text.len() + 2 * items.len());
         self.item.push_array(&items, 1, &mut array)?;
@@ -90,8 +92,32 @@ impl ItemType {
         match self {
             Self::Integer | Self::Fraction if is_not_finite(text) => Ok(None),
             Self::Instant | Self::LocalTime => self.time(text.trim()).map(Some),
+            Self::TimeOfDay => {
+                let time = instant(text.trim())
+                    .or_else(|| instant(&format!("2000-01-01T{}", text.trim())));
+                let in_utc = time.map(|it| TimeZone::UTC.to_datetime(it).time().to_string().into());
+                Ok(in_utc.or(Some(text.into())))
+            }
             _ => Ok(Some(text.into())),
         }
+    }
+
+    /// An array as PostgreSQL writes it. Its numbers and times follow the same rules as those of a list.
+    fn array_literal(self, text: &str) -> Result<Cow<'_, str>, UnfitValue> {
+        const MARKS: [char; 3] = ['{', ',', '}'];
+        if matches!(self, Self::Json | Self::Other) || !text.trim_start().starts_with('{') {
+            return Ok(text.into());
+        }
+        let mut out = String::with_capacity(text.len());
+        for part in text.split_inclusive(MARKS) {
+            let (item, mark) = part.split_at(part.trim_end_matches(MARKS).len());
+            match item.trim().trim_matches('"') {
+                word if word.is_empty() || word.eq_ignore_ascii_case("null") => out.push_str(item),
+                word => out.push_str(self.cell(word)?.as_deref().unwrap_or("NULL")),
+            }
+            out.push_str(mark);
+        }
+        Ok(out.into())
     }
 
     /// A time with a zone becomes one in UTC.
@@ -102,7 +128,13 @@ impl ItemType {
             _ => text.into(),
         };
         match instant(&text) {
-            Some(_) if text.ends_with('Z') && text.as_bytes().get(4) == Some(&b'-') => Ok(text),
+            Some(_)
+                if text.ends_with('Z')
+                    && !text.contains(',')
+                    && text.as_bytes().get(4) == Some(&b'-') =>
+            {
+                Ok(text)
+            }
             Some(time) => Ok(time.to_string().into()),
             None => match (text.parse::<DateTime>(), self) {
                 (Ok(local), Self::LocalTime) => Ok(local.to_string().into()),
@@ -147,10 +179,15 @@ impl ItemType {
         {
             text = string.into();
         }
-        let cell = match text.split_once('.') {
+        // JSON has one type of number, and devices write 21 as `21.0` or `2.1e1`.
+        let float = text
+            .parse::<f64>()
+            .ok()
+            .filter(|it| it.abs() < 2_f64.powi(53) && text.contains(['e', 'E']));
+        let cell = match (text.split_once('.'), float) {
             _ if json == "null" => None,
-            // JSON has one type of number, and devices write 21 as `21.0`.
-            Some((whole, fraction))
+            (_, Some(float)) if self == Self::Integer => Some(float.to_string().into()),
+            (Some((whole, fraction)), _)
                 if self == Self::Integer && fraction.bytes().all(|it| it == b'0') =>
             {
                 Some(whole.into())
@@ -167,18 +204,21 @@ impl ItemType {
     }
 }
 
+/// Whether `text` is how C, Python, JavaScript or PostgreSQL write a number that is none, such as `-nan(ind)`.
 fn is_not_finite(text: &str) -> bool {
-    let word = text.trim().trim_start_matches(['-', '+']);
-    NOT_FINITE.iter().any(|it| word.eq_ignore_ascii_case(it))
+    let word = text.split('(').next().unwrap_or(text).trim();
+    let has_only_digits = !word.contains(char::is_alphabetic);
+    !has_only_digits && word.parse::<f64>().is_ok_and(|it| !it.is_finite())
 }
 
 /// The instant of a text as in RFC 3339 or RFC 2822, or with its zone behind a space.
 fn instant(text: &str) -> Option<Timestamp> {
-    if let Ok(time) = text.parse() {
+    if let Some(time) = text
+        .parse()
+        .ok()
+        .or_else(|| bridge_core::parse_rfc2822(text))
+    {
         return Some(time);
-    }
-    if let Ok(time) = jiff::fmt::rfc2822::parse(text) {
-        return Some(time.timestamp());
     }
     let (local, zone) = text.rsplit_once(' ')?;
     // An abbreviation such as `CST` can name several zones.
@@ -277,6 +317,18 @@ mod tests {
             ),
             ("text[]", "[]", "{}"),
             ("integer[]", "{1,2}", "{1,2}"),
+            ("integer[]", "[1e3]", r#"{"1000"}"#),
+            ("real", "-nan(ind)", "NULL"),
+            ("real", "1e999", "NULL"),
+            ("real[]", "{{1,NaN},{NULL,2}}", "{{1,NULL},{NULL,2}}"),
+            (
+                "date[]",
+                r#"{"2026-07-15 12:00+02"}"#,
+                "{2026-07-15T10:00:00Z}",
+            ),
+            ("date", "2026-07-15T10:00:00,5Z", "2026-07-15T10:00:00.5Z"),
+            ("time without time zone", "12:00+02:00", "10:00:00"),
+            ("time without time zone", "12:00", "12:00"),
         ] {
             assert_eq!(cell(column, text).unwrap(), expected, "{text}");
         }

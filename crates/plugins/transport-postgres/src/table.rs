@@ -11,10 +11,13 @@ use crate::row::RowLayout;
 /// The columns of the table `$1`, as [`TableColumn`]s. `$2` is the name of the column with the id.
 pub(crate) const COLUMNS: &str = "\
     SELECT attname::text, \
-        (WITH RECURSIVE chain AS (SELECT oid, typbasetype FROM pg_type WHERE oid = atttypid \
-            UNION ALL SELECT base.oid, base.typbasetype FROM pg_type base, chain \
-                       WHERE base.oid = chain.typbasetype) \
-         SELECT format_type(oid, -1) FROM chain WHERE typbasetype = 0), \
+        (WITH RECURSIVE chain AS ( \
+            SELECT oid, typbasetype, typcategory, typelem, '' AS brackets FROM pg_type WHERE oid = atttypid \
+            UNION ALL SELECT base.oid, base.typbasetype, base.typcategory, base.typelem, \
+                             CASE chain.typbasetype WHEN 0 THEN '[]' ELSE brackets END \
+            FROM pg_type base, chain WHERE base.oid = CASE \
+                WHEN chain.typbasetype <> 0 THEN chain.typbasetype WHEN chain.typcategory = 'A' THEN chain.typelem END) \
+         SELECT format_type(oid, -1) || brackets FROM chain WHERE typbasetype = 0 AND typcategory <> 'A'), \
         attgenerated <> '' OR attidentity = 'a', \
         attnotnull AND NOT atthasdef AND attidentity = '' \
             AND (SELECT typdefault IS NULL FROM pg_type WHERE oid = atttypid) \

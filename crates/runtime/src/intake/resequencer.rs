@@ -1,21 +1,24 @@
 //! Restores the order of messages that their sender has numbered, as Sparkplug 3.0 §5.10 asks of a host.
 //!
 //! Messages change places only if they then form a run without a gap, in which the time never goes back. In every
-//! other case they go on in the order of their arrival. So waiting never hides a gap from a step (I38).
+//! other case they go on in the order of their arrival. So a step sees a gap whenever it would have
+//! seen one without the swap (I38).
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use bridge_core::{SequencePosition, Timestamp};
 
 /// How long a message waits for an earlier one.
 const MAX_WAIT: Duration = Duration::from_secs(2);
+/// How long the first message of a sender waits, because nothing shows whether an earlier one is missing.
+const FIRST_WAIT: Duration = Duration::from_millis(200);
 /// The most messages of one sender that wait. This is far less than one round of the numbers.
 const MAX_HELD: usize = 64;
 /// The most bytes that wait. They are in addition to the memory for unsettled messages.
 const MAX_HELD_BYTES: u64 = 1 << 20;
-/// The messages of further senders never wait.
-const MAX_SENDERS: usize = 20_000;
+/// Beyond this many senders, all that do not wait are forgotten. Each is known again after its next message.
+const MAX_SENDERS: usize = 50_000;
 
 /// A message with what the order depends on.
 #[derive(Debug)]
@@ -31,9 +34,10 @@ pub(super) struct Numbered<T> {
 #[derive(Debug)]
 pub(super) struct Resequencer<T> {
     senders: BTreeMap<u64, SenderProgress>,
-    held: BTreeMap<u64, Vec<Numbered<T>>>,
-    /// The senders in `held`, each with the end of its wait. The earliest is the first.
-    deadlines: VecDeque<(Duration, u64)>,
+    /// The messages of each sender that waits, with the end of that wait.
+    held: BTreeMap<u64, (Duration, Vec<Numbered<T>>)>,
+    /// The same senders, by the end of their wait.
+    deadlines: BTreeSet<(Duration, u64)>,
     held_bytes: u64,
     released: VecDeque<Numbered<T>>,
 }
@@ -53,7 +57,7 @@ impl<T> Default for Resequencer<T> {
         Self {
             senders: BTreeMap::new(),
             held: BTreeMap::new(),
-            deadlines: VecDeque::new(),
+            deadlines: BTreeSet::new(),
             held_bytes: 0,
             released: VecDeque::new(),
         }
@@ -63,36 +67,30 @@ impl<T> Default for Resequencer<T> {
 impl<T> Resequencer<T> {
     /// Takes a message that has arrived at `now`, on the monotonic clock.
     pub(super) fn push(&mut self, new: Numbered<T>, now: Duration) {
-        let (position, received) = (new.position, new.received);
-        let sender = position.sender;
-        let last = self.senders.get(&sender).filter(|last| !last.has_gap);
-        let Some(last) = last.copied().filter(|_| position.number.is_some()) else {
-            self.give_up(sender);
+        let (position, sender) = (new.position, new.position.sender);
+        let last = self.senders.get(&sender).copied();
+        if position.number.is_none() || last.is_some_and(|it| it.has_gap) {
+            self.end_wait(sender);
             return self.release(new);
-        };
-        if last.has_passed(position) {
+        }
+        if last.is_some_and(|it| it.has_passed(position)) {
             return self.released.push_back(new);
         }
-        if !self.held.contains_key(&sender) {
-            if position.begins || position.number == Some(last.number.wrapping_add(1)) {
-                return self.release(new);
-            }
-            self.deadlines.push_back((now + MAX_WAIT, sender));
+        let expected = last.map(|it| it.number.wrapping_add(1));
+        if !self.held.contains_key(&sender) && (position.begins || position.number == expected) {
+            return self.release(new);
         }
+        let deadline = now + last.map_or(FIRST_WAIT, |_| MAX_WAIT);
         self.held_bytes += new.bytes;
-        let held = self.held.entry(sender).or_default();
+        let (deadline, held) = self.held.entry(sender).or_insert((deadline, Vec::new()));
+        self.deadlines.insert((*deadline, sender));
         held.push(new);
-        if let Some(first) = start_of_run(last, held) {
-            let mut run = self.take_held(sender);
-            run.sort_by_key(|it| it.position.number.map(|it| it.wrapping_sub(first)));
-            for message in run {
-                self.release(Numbered {
-                    received,
-                    ..message
-                });
-            }
-        } else if held.len() >= MAX_HELD || self.held_bytes > MAX_HELD_BYTES {
-            self.give_up(sender);
+        let knows_start = last.is_some() || held.iter().any(|it| it.position.begins);
+        if (knows_start && start_of_run(last, held).is_some())
+            || held.len() >= MAX_HELD
+            || self.held_bytes > MAX_HELD_BYTES
+        {
+            self.end_wait(sender);
         }
     }
 
@@ -103,13 +101,13 @@ impl<T> Resequencer<T> {
 
     /// When the next wait ends.
     pub(super) fn deadline(&self) -> Option<Duration> {
-        self.deadlines.front().map(|(deadline, _)| *deadline)
+        self.deadlines.first().map(|(deadline, _)| *deadline)
     }
 
     /// Ends the waits whose deadline is not after `now`.
     pub(super) fn expire(&mut self, now: Duration) {
-        while let Some((_, sender)) = self.deadlines.pop_front_if(|(end, _)| *end <= now) {
-            self.give_up(sender);
+        while let Some(&(_, sender)) = self.deadlines.first().filter(|(end, _)| *end <= now) {
+            self.end_wait(sender);
         }
     }
 
@@ -117,28 +115,30 @@ impl<T> Resequencer<T> {
         self.held.is_empty() && self.released.is_empty()
     }
 
-    /// Lets the messages of `sender` go on in the order of their arrival.
-    fn give_up(&mut self, sender: u64) {
-        for message in self.take_held(sender) {
-            self.release(message);
-        }
-    }
-
-    fn take_held(&mut self, sender: u64) -> Vec<Numbered<T>> {
-        let Some(held) = self.held.remove(&sender) else {
-            return Vec::new();
+    /// Lets the messages of `sender` go on: as a run if they form one, and otherwise in the order of their arrival.
+    fn end_wait(&mut self, sender: u64) {
+        let Some((deadline, mut held)) = self.held.remove(&sender) else {
+            return;
         };
-        self.deadlines.retain(|(_, other)| *other != sender);
+        self.deadlines.remove(&(deadline, sender));
         self.held_bytes -= held.iter().map(|it| it.bytes).sum::<u64>();
-        held
+        if let Some(first) = start_of_run(self.senders.get(&sender).copied(), &held) {
+            let latest = held.last().map_or_default(|it| it.received);
+            held.sort_by_key(|it| it.position.number.map(|it| it.wrapping_sub(first)));
+            held.iter_mut().for_each(|it| it.received = latest);
+        }
+        held.into_iter().for_each(|it| self.release(it));
     }
 
     fn release(&mut self, message: Numbered<T>) {
         let position = message.position;
+        if self.senders.len() >= MAX_SENDERS + self.held.len() {
+            self.senders
+                .retain(|sender, _| self.held.contains_key(sender));
+        }
         let last = self.senders.get(&position.sender);
-        let has_room = last.is_some() || self.senders.len() < MAX_SENDERS;
-        if let Some(number) = position.number.filter(|_| has_room) {
-            let has_gap = last.is_some_and(|it| it.has_gap || it.number.wrapping_add(1) != number);
+        if let Some(number) = position.number {
+            let has_gap = last.is_some_and(|it| it.has_gap || number.wrapping_sub(it.number) > 1);
             let progress = SenderProgress {
                 number,
                 time: position.time,
@@ -157,18 +157,39 @@ impl SenderProgress {
         let is_older = position.time.zip(self.time).is_some_and(|(a, b)| a <= b);
         !position.begins && is_older && behind.is_some_and(|it| it < 128)
     }
+
+    /// Whether a message at `position` is close enough ahead to have overtaken the next one.
+    fn may_be_followed_by(self, position: SequencePosition) -> bool {
+        let ahead = position.number.map(|it| it.wrapping_sub(self.number));
+        ahead.is_some_and(|it| (1..=MAX_HELD).contains(&it.into()))
+    }
 }
 
 /// The first number of `held`, if all of them form a run that follows `last` or begins anew.
-fn start_of_run<T>(last: SenderProgress, held: &[Numbered<T>]) -> Option<u8> {
+fn start_of_run<T>(last: Option<SenderProgress>, held: &[Numbered<T>]) -> Option<u8> {
     let mut run: Vec<_> = held.iter().map(|it| it.position).collect();
-    let beginning = run.iter().find(|it| it.begins).copied();
-    let first = match beginning {
-        // Only its time shows that a message belongs behind a beginning that has come after it.
-        Some(beginning) => beginning.time.and(beginning.number)?,
-        None => last.number.wrapping_add(1),
+    let is_held = |number: u8| run.iter().any(|it| it.number == Some(number));
+    let first = match (run.iter().position(|it| it.begins), last) {
+        (Some(index), _) => {
+            // A message that has come before a beginning belongs behind it only if it cannot be from the old count.
+            let may_be_old = |it: &SequencePosition| {
+                it.time.is_none() || last.is_none_or(|last| last.may_be_followed_by(*it))
+            };
+            let (earlier, later) = run.split_at(index);
+            later
+                .first()
+                .filter(|_| !earlier.iter().any(may_be_old))?
+                .number?
+        }
+        (None, Some(last)) => last.number.wrapping_add(1),
+        (None, None) => run
+            .iter()
+            .filter_map(|it| it.number)
+            .find(|it| !is_held(it.wrapping_sub(1)))?,
     };
     run.sort_by_key(|it| it.number.map(|it| it.wrapping_sub(first)));
+    // A repeat stays beside its first copy.
+    run.dedup();
     let follows = |[a, b]: &[SequencePosition; 2]| {
         a.number.map(|it| it.wrapping_add(1)) == b.number && a.time <= b.time && !b.begins
     };
@@ -222,7 +243,11 @@ mod tests {
         for (arrivals, expected) in [
             ("B0 2 1 3", "B0 1 2 3"),
             ("B0 3 2 4 1", "B0 1 2 3 4"),
-            ("254@1 0@3 255@2", "254@1 255@2 0@3"),
+            ("B254@1 0@3 255@2", "B254@1 255@2 0@3"),
+            ("B0 2 2 1 3", "B0 1 2 2 3"),
+            // The bridge has just started.
+            ("3 2 4 | 6 5", "| 2 3 4 5 6"),
+            ("4 2 | 5", "| 4 2 5"),
             // A repeat does not wait, and ends no wait.
             ("B0 1 3 1 2", "B0 1 1 2 3"),
             // After a gap nothing waits, until the sender begins again.
@@ -230,7 +255,8 @@ mod tests {
             ("B0 2 end", "B0 2 end"),
             ("B0 1 2 1@6 B0@5", "B0 1 2 B0@5 1@6"),
             // The first of these is from before the beginning.
-            ("255@1 1@3 B0@4 |", "255@1 | 1@3 B0@4"),
+            ("B9@1 1@3 B0@4 |", "B9@1 | 1@3 B0@4"),
+            ("B0 2@4 B0@4 1@4 |", "B0 | 2@4 B0@4 1@4"),
             // A beginning is lost, and the second message behind it has the expected number.
             ("B0 1 1@8 2@9 |", "B0 1 | 1@8 2@9"),
             ("B0 2@3 1@9 |", "B0 | 2@3 1@9"),
@@ -244,9 +270,9 @@ mod tests {
         for (bytes, most) in [(1, MAX_HELD - 1), (400 << 10, 2)] {
             let (mut resequencer, mut waiting) = (Resequencer::default(), Vec::new());
             for number in (0..200).filter(|it| *it != 1) {
-                let message = numbered((), Some(number), number.into(), false);
+                let message = numbered((), Some(number), number.into(), number == 0);
                 resequencer.push(Numbered { bytes, ..message }, Duration::ZERO);
-                waiting.push(resequencer.held.values().flatten().count());
+                waiting.push(resequencer.held.values().map(|(_, it)| it.len()).sum());
             }
             assert_eq!(waiting.iter().max(), Some(&most));
             assert_eq!(resequencer.released.len(), 199);
@@ -264,7 +290,7 @@ mod tests {
             let mut resequencer = Resequencer::default();
             for count in arrivals {
                 let number = Some(count.to_le_bytes()[0]);
-                resequencer.push(numbered(count, number, count, false), Duration::ZERO);
+                resequencer.push(numbered(count, number, count, count == 0), Duration::ZERO);
             }
             let left = std::iter::from_fn(|| resequencer.pop()).map(|it| it.message);
             assert!(left.eq(0..1_000), "seed {seed}");

@@ -3,8 +3,9 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use bridge_core::{Delivery, SequencePosition, Topic};
+use bridge_core::{Clock, Delivery, SequencePosition, Topic};
 use tokio::task::consume_budget;
+use tokio_util::sync::CancellationToken;
 
 use super::bundles::OpenBundle;
 use super::resequencer::{Numbered, Resequencer};
@@ -15,6 +16,8 @@ pub(super) struct TakenMessage {
     pub(super) delivery: Delivery,
     /// The topic of the bundle in which it has come.
     pub(super) bundle_topic: Option<Topic>,
+    /// Whether it has been through the resequencer.
+    pub(super) is_in_order: bool,
 }
 
 /// All messages between the source and the bindings.
@@ -34,6 +37,7 @@ impl TakenMessage {
         Self {
             delivery,
             bundle_topic: None,
+            is_in_order: false,
         }
     }
 
@@ -45,16 +49,25 @@ impl TakenMessage {
 }
 
 impl TakenMessages {
-    /// The next message of the open bundle, or else of the run. Other tasks get their turn between the
+    /// The next message of the resequencer, of the open bundle, or else of the run. Other tasks get their turn between the
     /// messages of a bundle, and after a whole run.
     pub(super) async fn next(&mut self) -> Option<TakenMessage> {
+        if let Some(Numbered {
+            mut message,
+            received,
+            ..
+        }) = self.resequencer.pop()
+        {
+            (message.delivery.received, message.is_in_order) = (received, true);
+            return Some(message);
+        }
         if let Some(bundle) = &mut self.bundle
             && let Some(delivery) = bundle.next()
         {
             consume_budget().await;
             return Some(TakenMessage {
-                delivery,
                 bundle_topic: Some(bundle.topic.clone()),
+                ..TakenMessage::plain(delivery)
             });
         }
         self.bundle = None;
@@ -66,7 +79,7 @@ impl TakenMessages {
         self.run.pop_front().map(TakenMessage::plain)
     }
 
-    /// Keeps a numbered message until [`Self::next_in_order`] returns it.
+    /// Keeps a numbered message until [`Self::next`] returns it.
     pub(super) fn put_in_order(
         &mut self,
         message: TakenMessage,
@@ -82,10 +95,15 @@ impl TakenMessages {
         self.resequencer.push(numbered, now);
     }
 
-    /// The next numbered message that need not wait any longer.
-    pub(super) fn next_in_order(&mut self) -> Option<TakenMessage> {
-        let mut numbered = self.resequencer.pop()?;
-        numbered.message.delivery.received = numbered.received;
-        Some(numbered.message)
+    /// Lets the numbered messages go on whose wait is over, and all of them after a `stop`.
+    pub(super) fn end_waits(&mut self, clock: &dyn Clock, stop: &CancellationToken) {
+        if self.resequencer.deadline().is_some() {
+            let now = if stop.is_cancelled() {
+                Duration::MAX
+            } else {
+                clock.monotonic()
+            };
+            self.resequencer.expire(now);
+        }
     }
 }

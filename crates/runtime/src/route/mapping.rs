@@ -21,8 +21,8 @@ pub(crate) enum MappingError {
     Expired,
     /// The message can never be published here.
     Refused(Reason),
-    /// A template has no result for the message. The text says which one, and why.
-    Template(Reason, String),
+    /// The same, with a text for the dead letter, such as the template that has no result.
+    Explained(Reason, String),
 }
 
 impl MappingError {
@@ -31,7 +31,7 @@ impl MappingError {
             RenderError::MissingLevel { .. } => Reason::TopicInvalid,
             _ => Reason::Refused(Refusal::Rejected),
         };
-        Self::Template(reason, format!("not sent: `{name}` has no value: {error}"))
+        Self::Explained(reason, format!("not sent: `{name}` has no value: {error}"))
     }
 }
 
@@ -48,14 +48,14 @@ pub(crate) fn outgoing(
     let mut properties = stored.message.properties.clone();
     if stored.stage == MessageStage::InvalidBundle {
         let why = "not sent: a redrive does not unpack; publish the payload to its topic again";
-        return Err(MappingError::Template(
+        return Err(MappingError::Explained(
             Reason::InvalidBundle,
             why.to_owned(),
         ));
     }
     if stored.stage == MessageStage::Unrouted {
         let why = "not sent: the route of this binding does not take its topic; add a filter for it, and then redrive it";
-        return Err(MappingError::Template(Reason::Unrouted, why.to_owned()));
+        return Err(MappingError::Explained(Reason::Unrouted, why.to_owned()));
     }
     match stored.message.expiry_left(stored.received, now) {
         Expiry::Never => {}
@@ -87,7 +87,7 @@ pub(crate) fn outgoing(
             RenderError::MissingValue => format!("not sent: {error}: {}", binding.topic),
             _ => format!("not sent: {error}"),
         };
-        MappingError::Template(Reason::TopicInvalid, detail)
+        MappingError::Explained(Reason::TopicInvalid, detail)
     })?;
     let qos = if limits.retain_available && limits.maximum_qos > QoS::AtMostOnce {
         binding.qos_of(&stored.message)
@@ -411,12 +411,12 @@ mod tests {
         spec.envelope.parameters = vec![("columns.t".to_owned(), column)];
         let why =
             "not sent: `columns.t` has no value: the payload is not a valid JSON object or array";
-        let refused = MappingError::Template(Reason::Refused(Refusal::Rejected), why.to_owned());
+        let refused = MappingError::Explained(Reason::Refused(Refusal::Rejected), why.to_owned());
         assert_eq!(map(&stored(None), &spec, 0), Err(refused));
         spec.topic = Template::parse_topic("keys/{header[kafka-key]}").unwrap();
         assert!(matches!(
             map(&stored(None), &spec, 0),
-            Err(MappingError::Template(Reason::TopicInvalid, why)) if why.contains("the header")
+            Err(MappingError::Explained(Reason::TopicInvalid, why)) if why.contains("the header")
         ));
     }
 

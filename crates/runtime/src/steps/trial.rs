@@ -157,7 +157,7 @@ impl StepTrial {
         outgoing.map_err(|error| match error {
             MappingError::Expired => (Reason::Expired, String::new()),
             MappingError::Refused(reason) => (reason, String::new()),
-            MappingError::Template(reason, detail) => (reason, detail),
+            MappingError::Explained(reason, detail) => (reason, detail),
         })
     }
 }

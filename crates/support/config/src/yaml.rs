@@ -163,20 +163,31 @@ pub(crate) fn parse(source: &SourceFile) -> Result<Node, Located> {
     })
 }
 
-/// What a copy from a web page has left in the line with the byte `at`.
+/// What a copy from a web page has left in the line with the byte `at`, or in the indentation of an earlier one.
 fn pasted_text(text: &str, at: usize) -> Option<Located> {
-    let start = text.get(..at)?.rfind('\n').map_or(0, |end| end + 1);
-    let line = text.get(start..)?.lines().next()?;
-    if line.starts_with("```") {
-        return Some((start..start + 1, ParseError::CodeFence));
+    let mut start = 0;
+    for line in text.split_inclusive('\n') {
+        let is_last = start + line.len() > at;
+        if is_last && line.starts_with("```") {
+            return Some((start..start + 1, ParseError::CodeFence));
+        }
+        let mut letters = line
+            .char_indices()
+            .take_while(|(_, it)| is_last || it.is_whitespace());
+        if let Some((offset, space)) = letters.find(|(_, it)| it.is_whitespace() && !it.is_ascii())
+        {
+            let first = start + offset;
+            return Some((
+                first..first + space.len_utf8(),
+                ParseError::OtherSpace(space),
+            ));
+        }
+        if is_last {
+            break;
+        }
+        start += line.len();
     }
-    let mut letters = line.char_indices();
-    let (offset, space) = letters.find(|(_, it)| it.is_whitespace() && !it.is_ascii())?;
-    let first = start + offset;
-    Some((
-        first..first + space.len_utf8(),
-        ParseError::OtherSpace(space),
-    ))
+    None
 }
 
 fn read(source: &SourceFile) -> Result<Node, Located> {

@@ -40,6 +40,8 @@ struct InboxQueue {
     deliveries: VecDeque<Delivery>,
     qos0: usize,
     bytes: u64,
+    /// How many replays have been taken.
+    replays_taken: u64,
     closed: bool,
     /// When the inbox became full; `None` while there is room.
     full: Option<Duration>,
@@ -98,6 +100,10 @@ impl Inbox {
     /// Since when there has been no room; `None` while there is room.
     pub(super) fn full_since(&self) -> Option<Duration> {
         self.with(|waiting| waiting.full)
+    }
+
+    pub(super) fn replays_taken(&self) -> u64 {
+        self.with(|waiting| waiting.replays_taken)
     }
 
     pub(super) fn len(&self) -> usize {
@@ -213,6 +219,7 @@ impl InboxQueue {
         let delivery = self.deliveries.pop_front()?;
         self.qos0 -= usize::from(delivery.message.qos == QoS::AtMostOnce);
         self.bytes -= cost(&delivery);
+        self.replays_taken += u64::from(delivery.replay.is_some());
         Some(delivery)
     }
 }

@@ -28,6 +28,9 @@ use crate::retained::one_way::OneWayDecision;
 
 /// How long a full inbox may delay the answer to a published message.
 const ANSWER_DELAY: Duration = Duration::from_secs(1);
+/// That delay begins again after this many replays. They end by themselves, and a fetch would have to be repeated if
+/// one of them were dropped.
+const REPLAYS_AS_PROGRESS: u64 = 100;
 
 /// Where the received messages of a session go.
 #[derive(Debug)]
@@ -62,8 +65,8 @@ pub(super) struct DeliveryHandler {
     writer: WriterHandler,
     /// How many messages had arrived when the broker accepted the connection.
     received_before: Option<u64>,
-    /// Runs while a full inbox delays an answer, with the number of answers at its start.
-    answer_delay: Option<(Pin<Box<Sleep>>, u64)>,
+    /// Runs while a full inbox delays an answer, with the numbers of answers and of taken replays at its start.
+    answer_delay: Option<(Pin<Box<Sleep>>, u64, u64)>,
     /// The bytes of the latest read have no room in the inbox.
     overflows: bool,
     has_sent_connect: bool,
@@ -105,13 +108,17 @@ impl DeliveryHandler {
             .get()
             .saturating_sub(unconfirmed);
         let waits = self.session.role.publishes() && self.acks.line.awaits_answer();
+        let replays = self.reception.inbox.replays_taken();
         self.answer_delay
-            .take_if(|(timer, before)| !timer.is_elapsed() && (!waits || *before != answers));
+            .take_if(|(timer, answers_before, replays_before)| {
+                replays >= *replays_before + REPLAYS_AS_PROGRESS
+                    || (!timer.is_elapsed() && (!waits || *answers_before != answers))
+            });
         if !waits {
             return false;
         }
-        let start = || (Box::pin(sleep(ANSWER_DELAY)), answers);
-        let (timer, _) = self.answer_delay.get_or_insert_with(start);
+        let start = || (Box::pin(sleep(ANSWER_DELAY)), answers, replays);
+        let (timer, ..) = self.answer_delay.get_or_insert_with(start);
         timer.as_mut().poll(cx).is_ready()
     }
 

@@ -68,7 +68,6 @@ async fn i44_only_the_states_that_have_changed_in_a_gap_are_forwarded_after_it()
     until_same_values(cloud.port(), source.port()).await;
 }
 
-/// Field case 266.
 #[tokio::test]
 async fn i44_a_source_with_mqtt_3_1_1_keeps_its_retain_flags_and_catches_up() {
     let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);

@@ -36,7 +36,6 @@ impl TwoWay {
     }
 }
 
-/// Field case 267.
 #[tokio::test]
 async fn i44_both_brokers_end_with_one_message_after_both_have_written_in_an_outage() {
     for protocol in PROTOCOLS {
@@ -64,7 +63,6 @@ async fn i44_messages_that_cross_on_the_line_leave_no_difference() {
     }
 }
 
-/// Field case 267.
 #[tokio::test]
 async fn i44_a_first_start_overwrites_nothing_and_names_the_topics_until_a_resync() {
     for protocol in PROTOCOLS {

@@ -422,7 +422,6 @@ async fn i42_times_of_arrival_are_corrected_in_the_queue_in_a_search_and_by_the_
     gateway.until_without("clock").await;
 }
 
-/// Field case 275.
 #[tokio::test]
 async fn i42_no_point_with_a_wrong_time_leaves_after_the_clock_is_corrected() {
     let topic = "garage/sensor/power/state";

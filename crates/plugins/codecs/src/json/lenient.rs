@@ -93,7 +93,9 @@ fn literal(word: &str) -> Option<String> {
         return Some(unsigned);
     }
     // This is the grammar of a number in Rust, which has all the spellings that JSON lacks.
-    word.parse::<f64>().ok()?;
+    if word.parse::<f64>().ok()?.is_infinite() && unsigned.contains('e') {
+        return Some("null".to_owned());
+    }
     let (digits, exponent) = unsigned.split_at(unsigned.find('e').unwrap_or(unsigned.len()));
     let digits = digits.trim_start_matches('0').trim_end_matches('.');
     let sign = if word.starts_with('-') { "-" } else { "" };

@@ -92,7 +92,7 @@ impl Increase {
     /// The increase from `from` to `to`, which takes the reset back if the counter returns to its `old_count`.
     /// Changes that count.
     fn step(from: &BigDecimal, to: &BigDecimal, old_count: &mut Option<OldCount>) -> Self {
-        if let Some(old) = old_count.take_if(|old| old.count <= *to && *to < &old.count * 2) {
+        if let Some(old) = old_count.take_if(|old| old.is_reached_by(to)) {
             let mut whole = Self::between(&old.count, to);
             whole.outliers = old.counted_since.resets.min(1);
             return &whole - &old.counted_since;
@@ -151,6 +151,11 @@ impl OldCount {
             count: count.clone(),
             counted_since: Increase::default(),
         }
+    }
+
+    /// A meter that has rebooted may go on from a count that it has saved a little earlier.
+    fn is_reached_by(&self, count: &BigDecimal) -> bool {
+        count * 10 >= &self.count * 9 && *count < &self.count * 2
     }
 
     fn encode(&self, out: &mut Vec<u8>) {
@@ -418,9 +423,10 @@ fn total_at(points: &[CurvePoint], time: EventTime) -> Increase {
 }
 
 /// A small fall is no reset, because a reset would add the whole count. Home Assistant has the same limit of 10 %
-/// for its sensors of the class `total_increasing`. The counter of a net meter can fall below 0.
+/// for its sensors of the class `total_increasing`. The counter of a net meter can fall below 0, but a fall to just
+/// below 0 is like one to 0: many meters show -1 while they have no count.
 fn is_reset(from: &BigDecimal, to: &BigDecimal) -> bool {
-    !to.is_negative() && to * 10 < from * 9
+    to * 10 > -from && to * 10 < from * 9
 }
 
 /// Whether the neighbours of `value` are in order, and it is not between them.

@@ -20,8 +20,8 @@ def index($x): indices($x)[0];
 def rindex($x): indices($x)[-1];
 def _comparable(f): if isarray | not then error("only an array has a minimum or a maximum") end
   | map(select([f] | all(. != null and (isnan or isinfinite | not))))
-  | if any(.[]; f | isnumber) and any(.[]; f | isstring)
-    then error("cannot order a number and a string; `tonumber` reads a number in a string") end;
+  | if map([f | type]) | unique | length > 1
+    then error("cannot order values of different types; `tonumber` reads a number in a string") end;
 def min_by(f): reduce (_comparable(f) | min_by_or_empty(f)) as $x (null; $x);
 def max_by(f): reduce (_comparable(f) | max_by_or_empty(f)) as $x (null; $x);
 def min: min_by(.);

@@ -19,7 +19,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
 use super::lookup::lookup;
 use super::order::compare;
 use super::regex::{SearchParts, search};
-use super::rewrite::{ORDERS, PAYLOAD};
+use super::rewrite::{COMPARISONS, PAYLOAD, SUM};
 use super::value::{Metered, MeteredJq, error};
 use super::{comparison, paths, time};
 use crate::failure::{Failure, MAX_DIGITS};
@@ -108,10 +108,14 @@ const OURS: &[(&str, usize, RunPtr<MeteredJq>)] = &[
         let value = guard::payload().map_or(Ok(Val::Null), |it| json::payload_value(&it));
         bome(Ok(Metered(value.unwrap_or_else(|failure| stop(failure)))))
     }),
-    (ORDERS[0], 2, |cv| ordered(cv, Ordering::is_lt)),
-    (ORDERS[1], 2, |cv| ordered(cv, Ordering::is_le)),
-    (ORDERS[2], 2, |cv| ordered(cv, Ordering::is_gt)),
-    (ORDERS[3], 2, |cv| ordered(cv, Ordering::is_ge)),
+    (COMPARISONS[0], 2, |cv| ordered(cv, Ordering::is_lt)),
+    (COMPARISONS[1], 2, |cv| ordered(cv, Ordering::is_le)),
+    (COMPARISONS[2], 2, |cv| ordered(cv, Ordering::is_gt)),
+    (COMPARISONS[3], 2, |cv| ordered(cv, Ordering::is_ge)),
+    (SUM, 2, |mut cv| {
+        let (left, right) = (cv.0.pop_var(), cv.0.pop_var());
+        bome(comparison::sum(left, right))
+    }),
     ("type", 0, |cv| {
         bome(Ok(Metered(Val::utf8_str(type_of(&cv.1.0)))))
     }),

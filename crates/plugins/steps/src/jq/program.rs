@@ -15,7 +15,8 @@ use jaq_json::{Num, Val};
 
 use super::builtins::{DEFINITIONS, functions};
 use super::conditions;
-use super::rewrite::{UnboundedPath, looked_up, looked_up_columns, read_payload_lazily, rewrite};
+use super::rewrite::{ParsedTerm, UnboundedPath, read_payload_lazily, rewrite};
+use super::table_use::{looked_up, looked_up_columns};
 use super::value::{Metered, MeteredJq, MeteredTerms};
 use crate::failure::{Failure, MAX_BYTES, MAX_DEPTH};
 use crate::guard;
@@ -167,24 +168,26 @@ const fn compiler_stack(source: &str) -> usize {
 
 /// The tables that `source` reads; none if it is no expression.
 pub(crate) fn table_names(source: &str) -> BTreeSet<String> {
-    if !source.contains("lookup") || source.len() > MAX_SOURCE_BYTES {
+    if !source.contains("lookup") {
         return BTreeSet::new();
     }
-    stacker::grow(compiler_stack(source), || {
-        let term = load::parse(source, |parser| parser.term());
-        let names = looked_up(&mut term.unwrap_or_default());
-        names.into_iter().flatten().map(str::to_owned).collect()
-    })
+    let names = read_parsed(source, looked_up);
+    names.into_iter().flatten().map(str::to_owned).collect()
 }
 
 /// The tables that `source` reads, each with a column that it takes from the row.
 pub(crate) fn table_columns(source: &str) -> Vec<(&str, &str)> {
-    if !source.contains("lookup") || source.len() > MAX_SOURCE_BYTES {
-        return Vec::new();
+    read_parsed(source, looked_up_columns)
+}
+
+/// What `read` finds in `source`; the default if that is no expression.
+fn read_parsed<'s, T: Default>(source: &'s str, read: impl FnOnce(&mut ParsedTerm<'s>) -> T) -> T {
+    if source.len() > MAX_SOURCE_BYTES {
+        return T::default();
     }
     stacker::grow(compiler_stack(source), || {
         let term = load::parse(source, |parser| parser.term());
-        looked_up_columns(&mut term.unwrap_or_default())
+        term.map_or_default(|mut term| read(&mut term))
     })
 }
 

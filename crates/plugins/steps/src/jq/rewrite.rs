@@ -6,7 +6,7 @@ use std::mem::take;
 use jaq_core::load::lex::StrPart;
 use jaq_core::load::parse::{BinaryOp, Pattern, Term};
 use jaq_core::ops::{Cmp, Math};
-use jaq_core::path::{Opt, Part, Path};
+use jaq_core::path::{Opt, Part};
 
 use crate::failure::MAX_DEPTH;
 
@@ -15,7 +15,9 @@ const RIGHT: &str = "$ right";
 /// The function that parses the payload. The name has a space, so that no user can call it.
 pub(super) const PAYLOAD: &str = " payload";
 /// The functions in place of `<`, `<=`, `>` and `>=`. Their first argument is the right operand.
-pub(super) const ORDERS: [&str; 4] = [" <", " <=", " >", " >="];
+pub(super) const COMPARISONS: [&str; 4] = [" <", " <=", " >", " >="];
+/// The function in place of `+` in their operands. Its first argument is the right operand too.
+pub(super) const SUM: &str = " +";
 /// jaq keeps a path as a linked list, whose drop needs stack for each part.
 const MAX_PATH_PARTS: usize = 8 * MAX_DEPTH;
 /// The functions whose first argument is a path.
@@ -58,7 +60,7 @@ pub(super) fn rewrite(term: &mut ParsedTerm<'_>) -> Result<(), UnboundedPath> {
 pub(super) fn read_payload_lazily(term: &mut ParsedTerm<'_>) {
     let reads_input = match term {
         Term::Call("true" | "false" | "null" | "empty" | "lookup", _) => false,
-        Term::Call(name, _) if ORDERS.contains(name) => false,
+        Term::Call(name, _) if COMPARISONS.contains(name) || *name == SUM => false,
         // A pattern may have expressions for names, which read the value that it takes apart.
         Term::BinOp(_, BinaryOp::Pipe(Some(pattern)), _) => has_names(pattern),
         Term::Fold(_, items, pattern, arguments) => {
@@ -96,105 +98,6 @@ pub(super) fn read_payload_lazily(term: &mut ParsedTerm<'_>) {
     }
 }
 
-/// The table of each `lookup` in `term`; `None` for one whose name is not a plain string.
-pub(super) fn looked_up<'s>(term: &mut ParsedTerm<'s>) -> Vec<Option<&'s str>> {
-    let mut names: Vec<_> = children(term).into_iter().flat_map(looked_up).collect();
-    if let Term::Call("lookup", arguments) = term {
-        names.push(match arguments.as_slice() {
-            [table, _] => plain_string(table),
-            _ => None,
-        });
-    }
-    names
-}
-
-/// The table and the column of each field that `term` reads of a row: behind `lookup("table"; key)`, behind a `|`
-/// after it, or of a variable that has its result.
-pub(super) fn looked_up_columns<'s>(term: &mut ParsedTerm<'s>) -> Vec<(&'s str, &'s str)> {
-    let (table, columns) = match term {
-        Term::Path(row, path) => (table_of(row), Vec::from_iter(first_field(path))),
-        Term::BinOp(row, BinaryOp::Pipe(pattern), next) if let Some(table) = table_of(row) => {
-            let columns = match pattern {
-                None => fields_of_input(next),
-                Some(Pattern::Var(name)) => fields_of_variable(next, name),
-                Some(_) => Vec::new(),
-            };
-            (Some(table), columns)
-        }
-        _ => (None, Vec::new()),
-    };
-    let own = columns
-        .into_iter()
-        .filter_map(|column| Some((table?, column)));
-    let inner = children(term).into_iter().flat_map(looked_up_columns);
-    own.chain(inner).collect()
-}
-
-/// The table whose row `term` gives, also with a default behind `//`.
-fn table_of<'s>(term: &ParsedTerm<'s>) -> Option<&'s str> {
-    match term {
-        Term::Call("lookup", arguments) => plain_string(arguments.first()?),
-        Term::BinOp(row, BinaryOp::Alt, _) => table_of(row),
-        _ => None,
-    }
-}
-
-fn first_field<'s>(path: &Path<ParsedTerm<'s>>) -> Option<&'s str> {
-    match path.0.first()? {
-        (Part::Index(index), _) => plain_string(index),
-        _ => None,
-    }
-}
-
-fn fields_of_input<'s>(term: &mut ParsedTerm<'s>) -> Vec<&'s str> {
-    let mut found = Vec::new();
-    match term {
-        Term::Path(start, path) if matches!(**start, Term::Id) => {
-            return Vec::from_iter(first_field(path));
-        }
-        Term::BinOp(first, BinaryOp::Pipe(None), _) => return fields_of_input(first),
-        // These run their parts on other values.
-        Term::Call(..) | Term::Fold(..) | Term::TryCatch(..) => return found,
-        Term::BinOp(
-            _,
-            BinaryOp::Assign | BinaryOp::Update | BinaryOp::UpdateMath(_) | BinaryOp::UpdateAlt,
-            _,
-        ) => return found,
-        Term::Obj(fields) => {
-            let short = fields.iter().filter(|(_, value)| value.is_none());
-            found.extend(short.filter_map(|(name, _)| plain_string(name)));
-        }
-        _ => {}
-    }
-    found.extend(children(term).into_iter().flat_map(fields_of_input));
-    found
-}
-
-fn fields_of_variable<'s>(term: &mut ParsedTerm<'s>, variable: &str) -> Vec<&'s str> {
-    match term {
-        Term::Path(start, path) if matches!(**start, Term::Var(name) if name == variable) => {
-            Vec::from_iter(first_field(path))
-        }
-        Term::BinOp(value, BinaryOp::Pipe(Some(Pattern::Var(name))), _) if *name == variable => {
-            fields_of_variable(value, variable)
-        }
-        _ => children(term)
-            .into_iter()
-            .flat_map(|it| fields_of_variable(it, variable))
-            .collect(),
-    }
-}
-
-fn plain_string<'s>(term: &ParsedTerm<'s>) -> Option<&'s str> {
-    match term {
-        Term::Str(None, parts) => match parts.as_slice() {
-            [StrPart::Str(text)] => Some(text),
-            _ => None,
-        },
-        _ => None,
-    }
-}
-
 fn check_path(term: &ParsedTerm<'_>) -> Result<(), UnboundedPath> {
     let path = match term {
         Term::Call(name, arguments) if TAKE_PATHS.contains(name) => arguments.first(),
@@ -222,10 +125,10 @@ fn binary<'s>(
         BinaryOp::UpdateMath(math) => modify(left, with_right(BinaryOp::Math(math), Term::Id)),
         BinaryOp::UpdateAlt => modify(left, with_right(BinaryOp::Alt, Term::Id)),
         // In jq, the outputs of the right side are the outer loop.
-        BinaryOp::Cmp(Cmp::Lt) => return Term::Call(ORDERS[0], vec![right, left]),
-        BinaryOp::Cmp(Cmp::Le) => return Term::Call(ORDERS[1], vec![right, left]),
-        BinaryOp::Cmp(Cmp::Gt) => return Term::Call(ORDERS[2], vec![right, left]),
-        BinaryOp::Cmp(Cmp::Ge) => return Term::Call(ORDERS[3], vec![right, left]),
+        BinaryOp::Cmp(Cmp::Lt) => return comparison(COMPARISONS[0], left, right),
+        BinaryOp::Cmp(Cmp::Le) => return comparison(COMPARISONS[1], left, right),
+        BinaryOp::Cmp(Cmp::Gt) => return comparison(COMPARISONS[2], left, right),
+        BinaryOp::Cmp(Cmp::Ge) => return comparison(COMPARISONS[3], left, right),
         BinaryOp::Math(_) | BinaryOp::Cmp(_) if !is_single(&left) && !is_single(&right) => {
             with_right(op, left)
         }
@@ -233,6 +136,21 @@ fn binary<'s>(
     };
     let bind = BinaryOp::Pipe(Some(Pattern::Var(RIGHT)));
     Term::BinOp(Box::new(right), bind, Box::new(body))
+}
+
+fn comparison<'s>(name: &'s str, left: ParsedTerm<'s>, right: ParsedTerm<'s>) -> ParsedTerm<'s> {
+    Term::Call(name, vec![with_strict_sums(right), with_strict_sums(left)])
+}
+
+fn with_strict_sums(term: ParsedTerm<'_>) -> ParsedTerm<'_> {
+    let Term::BinOp(left, BinaryOp::Math(math), right) = term else {
+        return term;
+    };
+    let [left, right] = [*left, *right].map(with_strict_sums);
+    match math {
+        Math::Add => Term::Call(SUM, vec![right, left]),
+        _ => Term::BinOp(Box::new(left), BinaryOp::Math(math), Box::new(right)),
+    }
 }
 
 /// Whether `term` surely has exactly one output, unless it fails.

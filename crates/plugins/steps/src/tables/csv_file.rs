@@ -66,7 +66,7 @@ pub(super) fn read(
         if record.iter().all(str::is_empty) {
             continue;
         }
-        let key = record.get(header.key_column).unwrap_or_default();
+        let key = record.get(header.key_column).map_or_default(plain);
         let has_more = record.iter().skip(columns.len()).any(|it| !it.is_empty());
         if record.len() < columns.len() || has_more {
             let line = line_of(text, header, &record);
@@ -88,10 +88,17 @@ pub(super) fn read(
         }
         builder.add(
             key,
-            &Value::from_iter(record.iter().take(columns.len())).to_string(),
+            &Value::from_iter(record.iter().take(columns.len()).map(plain)).to_string(),
         )?;
     }
     Ok(columns.iter().map(|it| it.to_owned().into()).collect())
+}
+
+/// A value without the byte order mark of a file that was appended, and without the formula `="017"`, by which an
+/// export keeps the zeros of a number.
+fn plain(value: &str) -> &str {
+    let value = value.trim_start_matches('\u{feff}');
+    value.strip_circumfix("=\"", '"').unwrap_or(value)
 }
 
 fn reader_of(text: &str, delimiter: u8) -> Reader<&[u8]> {
@@ -103,10 +110,10 @@ fn reader_of(text: &str, delimiter: u8) -> Reader<&[u8]> {
         .from_reader(text.as_bytes())
 }
 
-/// The first line that has a column named `key`, in upper or lower case. A title may consist of that word alone, so a
-/// line with several names comes first.
+/// The line with the most names, of which one is `key` in upper or lower case. A title may have that word too. Of
+/// equal lines, the first one counts.
 fn find_header(text: &str, key: &str, delimiters: &[u8]) -> Option<HeaderLine> {
-    let (mut start, mut alone) = (0, None);
+    let (mut start, mut best) = (0, None::<HeaderLine>);
     for line in text.split_inclusive('\n').take(MAX_HEADER_LINE) {
         let rest = text.get(start..text.floor_char_boundary(start + MAX_HEADER_BYTES))?;
         let candidates = delimiters.iter().filter_map(|&delimiter| {
@@ -124,13 +131,14 @@ fn find_header(text: &str, key: &str, delimiters: &[u8]) -> Option<HeaderLine> {
                 key_column: exact.or_else(similar)?,
             })
         });
-        match candidates.rev().max_by_key(|it| it.columns) {
-            Some(header) if header.columns > 1 => return Some(header),
-            found => alone = alone.or(found),
-        }
+        best = best
+            .into_iter()
+            .chain(candidates)
+            .rev()
+            .max_by_key(|it| it.columns);
         start += line.len();
     }
-    alone
+    best
 }
 
 /// The number of the line in which `record` begins.

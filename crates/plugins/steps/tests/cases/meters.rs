@@ -68,7 +68,6 @@ fn i38_one_wrong_clock_does_not_make_the_rest_of_a_backlog_late() {
     with_readings(steps, &readings, &["4", "8", "3"]);
 }
 
-/// Field case 274.
 #[test]
 fn i43_a_reading_with_a_wrong_time_is_in_no_window_but_may_be_forwarded() {
     let readings = [(START, "136"), (2, "20")];
@@ -77,14 +76,12 @@ fn i43_a_reading_with_a_wrong_time_is_in_no_window_but_may_be_forwarded() {
     of_readings("transform: '.[1]'", &readings, &["136", "20"]);
 }
 
-/// Field case 273.
 #[test]
 fn i43_a_reading_that_a_gateway_has_repeated_counts_once() {
     let steps = "aggregate: { every: 1m, value: '.[1]' }, transform: .sum";
     of_readings(steps, &[(3, "1"), (2, "1"), (3, "1"), (2, "1")], &["2"]);
 }
 
-/// Field case 272.
 #[test]
 fn i43_a_reset_is_undone_if_the_counter_returns_to_its_old_count() {
     let steps =
@@ -94,8 +91,11 @@ fn i43_a_reset_is_undone_if_the_counter_returns_to_its_old_count() {
             &["9000", "9001", "0", "0", "9003", "9004", "9005"][..],
             "'[5, 0]'",
         ),
+        (&["9001", "9002", "-1", "-1"], "'[0, 1]'"),
+        (&["9001", "9002", "-1", "-1", "9003", "9004"], "'[3, 0]'"),
         (&["9000", "9001", "0", "0.5", "1", "9003"], "'[3, 0]'"),
         (&[&["9000"][..], &["0"; 80], &["9005"]].concat(), "'[5, 0]'"),
+        (&["9002", "0", "0", "9001.9", "9003"], "'[1, 0]'"),
         // A counter of one day passes the count of the day before.
         (&["9", "10", "0", "0.5", "5", "11"], "'[12, 1]'"),
     ] {
@@ -104,11 +104,17 @@ fn i43_a_reset_is_undone_if_the_counter_returns_to_its_old_count() {
     }
 }
 
-/// Field case 279.
 #[test]
 fn i43_a_reading_without_its_value_clears_no_alarm() {
-    for clear in ["", ", clear: '.[1] < 75'"] {
-        let steps = format!("alarm: {{ raise: '.[1] > 80'{clear} }}, transform: .state");
+    for conditions in [
+        "raise: '.[1] > 80'",
+        "raise: '.[1] + 1 > 80'",
+        "raise: '.[1] > 80 or .[2] > 90'",
+        "raise: '.[1] > 80', clear: '.[1] < 75'",
+        "raise: '.[1] > 80', clear: '.[1] > 75 | not'",
+        "raise: '.[1] > 80', clear: '.[2] < 0 or .[1] < 75'",
+    ] {
+        let steps = format!("alarm: {{ {conditions} }}, transform: .state");
         of_readings(&steps, &[(3, "90"), (2, "null")], &["raised"]);
         of_readings(
             &steps,
@@ -116,6 +122,24 @@ fn i43_a_reading_without_its_value_clears_no_alarm() {
             &["raised", "cleared"],
         );
     }
+}
+
+#[test]
+fn i43_a_reading_without_its_value_does_not_end_the_wait_of_an_alarm() {
+    let steps = "alarm: { raise: '.[1] > 80', for: 1m }, transform: .state";
+    of_readings(steps, &[(30, "90"), (20, "null")], &["raised"]);
+    of_readings(steps, &[(30, "90"), (20, "70")], &[]);
+}
+
+#[test]
+fn a_deadline_that_is_a_date_of_digits_is_not_taken_for_milliseconds() {
+    gives(
+        "deadline: .",
+        &["payload: '20200101000000'"],
+        &["step_failed"],
+    );
+    let described = "deadline: { from: ., format: '%Y%m%d%H%M%S', zone: UTC }";
+    gives(described, &["payload: '20200101000000'"], &[]);
 }
 
 #[test]
@@ -340,7 +364,6 @@ fn i43_a_backlog_that_begins_in_the_repeated_hour_is_read_in_order() {
     }
 }
 
-/// Field case 272.
 #[test]
 fn i43_a_counter_keeps_its_count_through_a_long_silence() {
     let steps = "steps: [aggregate: { every: 365d, idle: 1h, value: ., kind: counter }, transform: .increase]";

@@ -34,6 +34,7 @@ fn i43_an_order_with_a_missing_value_is_false_and_one_of_two_types_is_an_error()
         ".t > 80",
         ".t < 80",
         ".t >= .u",
+        ".t + 1 < 5",
         "80 <= .t",
         "(-1 | sqrt) < 1",
         "infinite > 1",
@@ -44,10 +45,12 @@ fn i43_an_order_with_a_missing_value_is_false_and_one_of_two_types_is_an_error()
         ".t > 80",
         "80 <= .t",
         "[.t, 100] | min > 0",
+        "[1, {error: 1}] | max > 0",
         "[.] + [{t: 1}] | max_by(.t).t > 0",
     ] {
         assert_fails(filter(source).run(r#"{"t":"20"}"#), "cannot order");
     }
+    assert_fails(filter(r#".t > "80""#).run(r#"{"t":"9"}"#), "another order");
     assert!(filter(r#".t < "b" and ([null, 5, 7] | min) == 5"#).passes("t", r#"{"t":"a"}"#));
 }
 
@@ -55,6 +58,10 @@ fn i43_an_order_with_a_missing_value_is_false_and_one_of_two_types_is_an_error()
 fn nan_and_infinity_are_null() {
     let output = transform("[(-1 | sqrt), (0 | log), 1e308 * 10]").run("0");
     assert_eq!(output.unwrap(), ["[null,null,null]"]);
+    assert_eq!(
+        transform("[.a]").run(r#"{"a":1e+9999}"#).unwrap(),
+        ["[null]"]
+    );
 }
 
 #[test]

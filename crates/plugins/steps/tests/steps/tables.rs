@@ -57,6 +57,9 @@ fn a_csv_file_is_read_as_people_and_spreadsheets_save_it() {
         "id;name\r\n17,00;Ada\r\n",
         "id\tname\n17.0\tAda",
         "id|name\r17|Ada\r",
+        "Sorted by:,Id,\nid,name,town\n17,Ada,id\n",
+        "id,name\n=\"17\",Ada\n",
+        "id,name\n16,Grace\n\u{feff}17,Ada\n",
         "sep=;\nID;name\n17;Ada;;\n",
         "Id\nExported on 1 May, 2026\n,\n\"id\",\"name\"\n\n\"17\",\"Ada\"\n,\n",
     ] {

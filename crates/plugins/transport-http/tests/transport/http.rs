@@ -261,12 +261,11 @@ async fn i07_a_source_answers_202_only_when_the_message_has_settled() {
     );
 }
 
-/// Field case 286.
 #[tokio::test]
 async fn a_final_slash_does_not_matter_and_a_refused_request_is_a_condition() {
     let port = PortLease::take();
     let session = format!("url: 'http://127.0.0.1:{}/hidden'", port.port());
-    let site = holding(&session, "['a/+', 'b/']").await;
+    let site = holding(&session, "['a/+', 'b/', 'c/+', 'c/d/']").await;
     site.subscribed().await;
     let mut subscriber = site.subscriber().await;
     let status = async |method, path| {
@@ -279,6 +278,8 @@ async fn a_final_slash_does_not_matter_and_a_refused_request_is_a_condition() {
         ("/hidden/a/x/", "a/x"),
         ("/hidden/b", "b/"),
         ("/hidden/b/", "b/"),
+        ("/hidden/c/d/", "c/d/"),
+        ("/hidden/c/d", "c/d"),
     ] {
         assert_eq!(status("POST", path).await, 202, "{path}");
         assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().topic, topic);
@@ -590,10 +591,13 @@ async fn a_token_server_that_repeats_the_request_shows_no_secret() {
     assert!(!site.bridge.output().contains("bWU6cHc"));
 }
 
-/// Field cases 280 and 282.
 #[tokio::test]
 async fn i43_a_request_has_the_type_of_its_body_and_any_value_in_its_path() {
-    let (app, site) = to_app("", "path: 'to/{header[to]}', steps: [decode: cbor]").await;
+    let (app, site) = to_app(
+        "",
+        "path: \"to/{header[to]|default('x/y')}\", steps: [decode: cbor]",
+    )
+    .await;
     let message =
         |to| RawPublish::new("a", &b"\xa1\x61t\x15"[..]).with(RawProperty::user("to", to));
     let cbor = RawProperty::ContentType("application/cbor".into());

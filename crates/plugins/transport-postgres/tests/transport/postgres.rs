@@ -499,11 +499,11 @@ async fn the_newest_reading_wins_an_upsert_and_an_older_one_counts_as_skipped() 
     assert_eq!(found.matches("has skipped it").count(), 3, "{found}");
 }
 
-/// Field cases 277 and 278.
 #[tokio::test]
 async fn i43_a_time_a_list_and_nan_keep_their_meaning_in_their_columns() {
     let server = Postgres::start().await;
-    let table = "CREATE TABLE t (at timestamp, day date, v double precision, list double precision[], words text[])";
+    let table = "CREATE DOMAIN level AS double precision; \
+        CREATE TABLE t (at timestamp, day date, v double precision, list level[], words text[])";
     server.sql(&format!("SET ROLE bridge; {table}")).await;
     let columns = "{ at: '{.at}', day: '{.at}', v: '{.v}', list: '{.list}', words: '{.words}' }";
     let site = inserting(
@@ -526,7 +526,7 @@ async fn i43_a_time_a_list_and_nan_keep_their_meaning_in_their_columns() {
         server.sql(query).await,
         r#"2026-07-15 23:00:00|2026-07-15|2|20|{1.5,NULL}|a,"b"#
     );
-    assert!(dead_letters(&site).await.contains("only one meaning"));
+    assert!(dead_letters(&site).await.contains("in several ways"));
 }
 
 #[tokio::test]

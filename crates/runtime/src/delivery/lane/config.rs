@@ -179,7 +179,7 @@ impl LaneConfig {
         if received.is_corrected && self.has_arrival_in_payload(stored) {
             let why = "not sent: a step has put the time of arrival into this message, and the clock was corrected since; \
                        the bridge makes it again if the archive has its original, and a redrive sends it as it is";
-            return Err(MappingError::Template(
+            return Err(MappingError::Explained(
                 Reason::ClockCorrected,
                 why.to_owned(),
             ));

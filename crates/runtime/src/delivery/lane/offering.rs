@@ -417,7 +417,7 @@ impl Lane {
             Ok(outgoing) => return Some(outgoing),
             Err(MappingError::Expired) => self.expire(handle),
             Err(MappingError::Refused(reason)) => self.give_up(handle, reason, None),
-            Err(MappingError::Template(reason, why)) => self.give_up(handle, reason, Some(why)),
+            Err(MappingError::Explained(reason, why)) => self.give_up(handle, reason, Some(why)),
         }
         None
     }

@@ -75,7 +75,7 @@ impl Lane {
                 let why = "not sent: the destination already has this message, and another bridge or a \
                            client has brought it back, so delete it; give the two directions different \
                            topics, or use one bridge with `direction: both`";
-                return Err(MappingError::Template(Reason::TooManyHops, why.to_owned()));
+                return Err(MappingError::Explained(Reason::TooManyHops, why.to_owned()));
             }
             (false, _) if has_room => add_mark(pairs, mark),
             _ => {}

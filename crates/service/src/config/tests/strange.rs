@@ -19,7 +19,6 @@ fn nested_aliases_respect_the_depth_limit() {
     assert!(said.contains("expand to too much data"), "{said}");
 }
 
-/// Field case 292.
 #[test]
 fn i34_aliases_of_one_long_text_respect_the_limit_in_bytes() {
     let (long, aliases) = ("x".repeat(50_000), "*a,".repeat(15_000));
@@ -29,7 +28,6 @@ fn i34_aliases_of_one_long_text_respect_the_limit_in_bytes() {
     assert!(said.contains("4 MiB"), "{said:.500}");
 }
 
-/// Field cases 288 and 290.
 #[test]
 fn what_people_type_is_read_or_named() {
     let file = sample("minimal.yaml");
@@ -43,6 +41,7 @@ fn what_people_type_is_read_or_named() {
         ("topics: [", "topics: [“a/+/b”, ", "typographic quote"),
         ("topics: [", "topics: [a/+/b\u{a0}, ", "invisible character"),
         ("data_dir: ", "data_dir:\u{a0}", "U+00A0"),
+        ("  plant: {", "\u{a0}\u{a0}plant: {", "U+00A0"),
         ("# ", "```yaml\n# ", "code block"),
         (
             "client_id:",
@@ -55,9 +54,9 @@ fn what_people_type_is_read_or_named() {
             "decimal point",
         ),
         (
-            "    bindings:",
-            "    password: #hunter2\n    bindings:",
-            "password",
+            "client_id: plant-7 }",
+            "client_id: plant-7, username: u, password: #hunter2\n }",
+            "found nothing",
         ),
     ] {
         let said = with(from, to);

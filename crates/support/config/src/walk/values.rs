@@ -94,7 +94,7 @@ impl Cursor<'_> {
             state.secrets.push(self.node?.span.clone());
         }
         let text = self.text()?;
-        self.expect_typed(&text)?;
+        self.reject_pasted_characters(&text)?;
         if keyword(schema, "format") == "expression" {
             // YAML reads `true` and `.5` as other values, but they are expressions too.
             return match text.class {
@@ -156,7 +156,7 @@ impl Cursor<'_> {
     }
 
     /// Reports what a word processor or a web page has put around a value. YAML takes it for a part of that value.
-    fn expect_typed(&self, text: &ScalarText) -> Option<()> {
+    fn reject_pasted_characters(&self, text: &ScalarText) -> Option<()> {
         if text.is_quoted || text.has_variable {
             return Some(());
         }

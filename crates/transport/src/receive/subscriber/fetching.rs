@@ -759,6 +759,8 @@ impl SubscriberMachine {
             self.connection.ledger.not_served();
             if self.backoff.overflows_again(self.line.dropped_qos0) {
                 log_incomplete(&self.config.name, None);
+                // The reconnect after a slow fetch would repeat this one for ever.
+                self.connection.was_slow = false;
             } else {
                 self.effects.push_back(Effect::Reconnect);
             }

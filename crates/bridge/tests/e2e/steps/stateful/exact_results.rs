@@ -406,6 +406,26 @@ async fn i43_swapped_sparkplug_messages_keep_their_names_and_a_real_gap_ends_the
 }
 
 #[tokio::test]
+async fn gaps_of_many_sparkplug_nodes_do_not_hold_up_a_source_with_a_small_window() {
+    let steps = "steps: [decode: sparkplug_values, filter: '.value > 0']";
+    let builder = Fixture::builder(|config| config.plant("protocol: '3.1.1'").route(steps));
+    let builder = builder.replace("qos: 2", "qos: 1");
+    let env = builder.between_persistent_brokers().await;
+    let messages = (0..400).flat_map(|node| {
+        let birth = SparkplugNode { births: 0 }.birth(*FIRST, 0);
+        let data = SparkplugNode::data(*FIRST + 2, 2, 1);
+        [("NBIRTH", birth), ("NDATA", data)]
+            .map(|(kind, it)| RawPublish::new(format!("spBv1.0/g/{kind}/{node}"), it))
+    });
+    let began = std::time::Instant::now();
+    env.publish(messages).await;
+    env.until("each gap is seen", |it| it.dead_letters == 400)
+        .await;
+    // A wait of 2 s for each window of 20 messages would take 80 s.
+    assert!(began.elapsed().as_secs() < 40);
+}
+
+#[tokio::test]
 async fn i43_a_backlog_in_the_repeated_hour_is_read_in_order_across_a_restart() {
     let steps = r#"steps: [time: { from: .t, zone: Europe/Berlin, max_age: 9000d }, transform: '[$time | todate]']"#;
     let builder = Fixture::builder(|config| config.route(steps));
