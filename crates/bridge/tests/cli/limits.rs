@@ -190,7 +190,7 @@ fn a_payload_has_limits() {
     step_refuses("transform: .", &b"[".repeat(500_000), NONE, dead);
     step_refuses("decode: lenient_json", &b"[".repeat(500_000), NONE, dead);
     // Lists in lists, and a list that claims 2^60 items.
-    step_refuses("decode: cbor", &[0x81; 500_000], NONE, dead);
+    step_refuses("decode: cbor", &vec![0x81; 500_000], NONE, dead);
     step_refuses(
         "decode: cbor",
         &[0x9b, 0x10, 0, 0, 0, 0, 0, 0, 0],

@@ -196,7 +196,7 @@ impl ItemType {
         };
         match cell {
             Some(text) => {
-                out.extend(["\"", &text.replace('\\', "\\\\").replace('"', "\\\""), "\""])
+                out.extend(["\"", &text.replace('\\', "\\\\").replace('"', "\\\""), "\""]);
             }
             None => out.push_str("NULL"),
         }

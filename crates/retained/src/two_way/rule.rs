@@ -164,7 +164,11 @@ fn fill(
         return copy;
     }
     let is_changed = source.freshness() == Freshness::Changed;
-    if topic[lacking].may_be_deleted() && !(is_changed && source.is_written()) {
+    // A repair that has come from this broker does not make it a writer.
+    let record = topic[lacking].record;
+    let has_only_copied = !(record.is_written || record.predates_bridge);
+    if topic[lacking].may_be_deleted() && !(source.is_written() && (is_changed || has_only_copied))
+    {
         return if broker.restores {
             TopicDecision::Report
         } else {

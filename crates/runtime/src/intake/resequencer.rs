@@ -125,9 +125,13 @@ impl<T> Resequencer<T> {
         if let Some(first) = start_of_run(self.senders.get(&sender).copied(), &held) {
             let latest = held.last().map_or_default(|it| it.received);
             held.sort_by_key(|it| it.position.number.map(|it| it.wrapping_sub(first)));
-            held.iter_mut().for_each(|it| it.received = latest);
+            for message in &mut held {
+                message.received = latest;
+            }
         }
-        held.into_iter().for_each(|it| self.release(it));
+        for message in held {
+            self.release(message);
+        }
     }
 
     fn release(&mut self, message: Numbered<T>) {

@@ -60,14 +60,18 @@ fn has_output(term: &ParsedTerm<'_>) -> bool {
 
 fn is_never_boolean(term: &ParsedTerm<'_>) -> bool {
     match term {
-        Term::Num(_) | Term::Str(..) | Term::Arr(_) | Term::Obj(_) | Term::Neg(_) => true,
-        Term::Var(name) => VARIABLES.contains(name),
-        Term::Call(name, _) => NOT_BOOLEAN.split_ascii_whitespace().any(|it| it == *name),
         // `null + true` is `true`.
         Term::BinOp(left, BinaryOp::Math(Math::Add), right) => [left, right]
             .iter()
             .any(|it| matches!(***it, Term::Num(_) | Term::Str(..))),
-        Term::BinOp(_, BinaryOp::Math(_), _) => true,
+        Term::Num(_)
+        | Term::Str(..)
+        | Term::Arr(_)
+        | Term::Obj(_)
+        | Term::Neg(_)
+        | Term::BinOp(_, BinaryOp::Math(_), _) => true,
+        Term::Var(name) => VARIABLES.contains(name),
+        Term::Call(name, _) => NOT_BOOLEAN.split_ascii_whitespace().any(|it| it == *name),
         Term::BinOp(_, BinaryOp::Pipe(_), last) => is_never_boolean(last),
         Term::BinOp(left, BinaryOp::Comma | BinaryOp::Alt, right) => {
             is_never_boolean(left) && is_never_boolean(right)

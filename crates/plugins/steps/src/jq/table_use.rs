@@ -64,8 +64,10 @@ fn fields_of_input<'s>(term: &mut ParsedTerm<'s>) -> Vec<&'s str> {
         }
         Term::BinOp(first, BinaryOp::Pipe(None), _) => return fields_of_input(first),
         // These run their parts on other values.
-        Term::Call(..) | Term::Fold(..) | Term::TryCatch(..) => return found,
-        Term::BinOp(
+        Term::Call(..)
+        | Term::Fold(..)
+        | Term::TryCatch(..)
+        | Term::BinOp(
             _,
             BinaryOp::Assign | BinaryOp::Update | BinaryOp::UpdateMath(_) | BinaryOp::UpdateAlt,
             _,

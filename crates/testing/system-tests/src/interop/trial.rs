@@ -337,6 +337,8 @@ async fn keeps_empty_sessions(run: &TrialRun<'_>) -> io::Result<bool> {
         .await?
         .disconnect()
         .await?;
+    // RabbitMQ has a session for as long as it has not ended the connection.
+    sleep(10 * POLL).await;
     Ok(options
         .connect(run.tested.port)
         .await?
@@ -360,9 +362,38 @@ async fn reconnect(run: &mut TrialRun<'_>) -> io::Result<()> {
         run.barrier().await?;
     }
     if values.iter().any(|value| run.copies(value).len() > 1) {
-        run.problem("a value", "arrives again");
+        if run.role == Role::Source && repeats_values_to_bridges(run).await? {
+            let limit = "with the bridge bit, it sends an acknowledged value again";
+            run.observations.limit = Some(limit.to_owned());
+        } else {
+            run.problem("a value", "arrives again");
+        }
     }
     Ok(())
+}
+
+/// Whether a plain client with the bridge bit gets a retained message again that it has acknowledged.
+async fn repeats_values_to_bridges(run: &mut TrialRun<'_>) -> io::Result<bool> {
+    let (broker, value) = (run.tested, run.message("a value", "repeat").retained());
+    if broker.protocol != ProtocolLevel::V311 {
+        return Ok(false);
+    }
+    let options = broker.client(&run.client("r")).bridge_bit();
+    let options = options.resumed(Duration::from_secs(300));
+    let Ok(mut plain) = options.clone().connect(broker.port).await else {
+        return Ok(false);
+    };
+    plain.subscribe(&[(&value.topic, 1)]).await?;
+    run.publish_at(broker, &[value]).await?;
+    plain.recv(REPORT).await?;
+    plain.ping().await?;
+    plain.disconnect().await?;
+    Ok(options
+        .connect(broker.port)
+        .await?
+        .recv(QUIET / 4)
+        .await
+        .is_ok())
 }
 
 async fn takeover(run: &mut TrialRun<'_>) -> io::Result<()> {

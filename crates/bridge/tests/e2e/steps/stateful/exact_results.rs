@@ -427,7 +427,7 @@ async fn gaps_of_many_sparkplug_nodes_do_not_hold_up_a_source_with_a_small_windo
 
 #[tokio::test]
 async fn i43_a_backlog_in_the_repeated_hour_is_read_in_order_across_a_restart() {
-    let steps = r#"steps: [time: { from: .t, zone: Europe/Berlin, max_age: 9000d }, transform: '[$time | todate]']"#;
+    let steps = "steps: [time: { from: .t, zone: Europe/Berlin, max_age: 9000d }, transform: '[$time | todate]']";
     let builder = Fixture::builder(|config| config.route(steps));
     let mut env = builder
         .replace("qos: 2", "qos: 1")
