@@ -322,7 +322,10 @@ impl Intake {
                 }
             };
             if !message.is_in_order
-                && let Some(position) = self.router.routes().sequence_position(&message)
+                && let Some(position) = self
+                    .router
+                    .routes()
+                    .sequence_position(message.routed_topic(), &message.delivery.message)
             {
                 taken.put_in_order(message, position, self.clock.monotonic());
                 continue;

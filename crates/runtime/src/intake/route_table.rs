@@ -12,7 +12,6 @@ use bridge_core::{
 use bridge_trail::{ReceiveKind, TrailKey};
 
 use super::named_headers;
-use super::taken::TakenMessage;
 use crate::delivery::binding::RunningBinding;
 use crate::delivery::binding::in_one_order;
 use crate::steps::{BindingSteps, EmittedResult, RouteState, RouteSteps};
@@ -286,15 +285,19 @@ impl RouteTable {
     }
 
     /// The place of a message among those of its sender, if a step of its routes needs them in order.
-    pub(super) fn sequence_position(&self, taken: &TakenMessage) -> Option<SequencePosition> {
+    pub(super) fn sequence_position(
+        &self,
+        routed_topic: &Topic,
+        message: &Message,
+    ) -> Option<SequencePosition> {
         if self.ordering.is_empty() {
             return None;
         }
-        let routes = self.filters.matching(taken.routed_topic());
+        let routes = self.filters.matching(routed_topic);
         let steps = routes.iter().filter_map(|index| self.ordering.get(index));
         steps
             .flatten()
-            .find_map(|step| step.sequence_position(&taken.delivery.message))
+            .find_map(|step| step.sequence_position(message))
     }
 
     /// Whether a binding is storing the first copy of a repeated message of QoS 2.
