@@ -252,7 +252,7 @@ routes:
     let bridge = BridgeBuilder::from_yaml(&yaml).start().await;
     let answer = http::request(lease.port(), "POST", "/in/b", &[], "1").await;
     assert_eq!(answer.unwrap().status, 404);
-    views.show(&bridge, Type::RequestsRefused, "/in/b").await;
+    views.show(&bridge, Type::RequestsRefused, "“/b”").await;
 }
 
 async fn failing_step(views: &Views) {
