@@ -135,8 +135,10 @@ pub fn parse_rfc2822(text: &str) -> Option<jiff::Timestamp> {
             "GMT", "UT", "UTC", "Z", "EST", "EDT", "CDT", "MST", "MDT", "PST", "PDT",
         ]
         .contains(&&*zone);
-    let time = jiff::fmt::rfc2822::parse(text).ok().filter(|_| is_clear)?;
-    Some(time.timestamp())
+    if !is_clear {
+        return None;
+    }
+    Some(jiff::fmt::rfc2822::parse(text).ok()?.timestamp())
 }
 
 #[cfg(test)]

@@ -95,8 +95,9 @@ impl Remaker {
             let trial = self.resend(binding, part, true).await?;
             if is_complete(&trial) {
                 let resent = self.resend(binding, part, false).await?;
-                self.remade
-                    .extend(part.iter().filter(|_| is_complete(&resent)).cloned());
+                if is_complete(&resent) {
+                    self.remade.extend_from_slice(part);
+                }
             } else if trial.done > 0 && part.len() > 1 {
                 parts.extend(part.chunks(part.len().div_ceil(2)));
                 continue;

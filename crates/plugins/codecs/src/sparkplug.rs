@@ -226,7 +226,12 @@ pub fn sequence_position(message: &Message) -> Option<SequencePosition> {
     (topic.prefix, topic.group, topic.node).hash(&mut sender);
     // The step reports a payload that cannot be read.
     let parsed = read(&message.payload).unwrap_or_default();
-    let seq = parsed.seq.filter(|_| topic.kind != "NDEATH");
+    // The broker sends a death, so its `seq` is not in the count of the node.
+    let seq = if topic.kind == "NDEATH" {
+        None
+    } else {
+        parsed.seq
+    };
     Some(SequencePosition {
         sender: sender.finish(),
         number: seq.and_then(|it| u8::try_from(it % 256).ok()),

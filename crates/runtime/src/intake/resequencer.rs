@@ -22,7 +22,7 @@ const MAX_SENDERS: usize = 50_000;
 
 /// A message with what the order depends on.
 #[derive(Debug)]
-pub(super) struct Numbered<T> {
+pub(super) struct SequencedMessage<T> {
     pub(super) message: T,
     pub(super) position: SequencePosition,
     /// A message that has waited gets the arrival of the message for which it has waited.
@@ -35,11 +35,11 @@ pub(super) struct Numbered<T> {
 pub(super) struct Resequencer<T> {
     senders: BTreeMap<u64, SenderProgress>,
     /// The messages of each sender that waits, with the end of that wait.
-    held: BTreeMap<u64, (Duration, Vec<Numbered<T>>)>,
+    held: BTreeMap<u64, (Duration, Vec<SequencedMessage<T>>)>,
     /// The same senders, by the end of their wait.
     deadlines: BTreeSet<(Duration, u64)>,
     held_bytes: u64,
-    released: VecDeque<Numbered<T>>,
+    released: VecDeque<SequencedMessage<T>>,
 }
 
 /// The last message of a sender that has gone on.
@@ -66,7 +66,7 @@ impl<T> Default for Resequencer<T> {
 
 impl<T> Resequencer<T> {
     /// Takes a message that has arrived at `now`, on the monotonic clock.
-    pub(super) fn push(&mut self, new: Numbered<T>, now: Duration) {
+    pub(super) fn push(&mut self, new: SequencedMessage<T>, now: Duration) {
         let (position, sender) = (new.position, new.position.sender);
         let last = self.senders.get(&sender).copied();
         if position.number.is_none() || last.is_some_and(|it| it.has_gap) {
@@ -95,7 +95,7 @@ impl<T> Resequencer<T> {
     }
 
     /// The next message that may go on.
-    pub(super) fn pop(&mut self) -> Option<Numbered<T>> {
+    pub(super) fn pop(&mut self) -> Option<SequencedMessage<T>> {
         self.released.pop_front()
     }
 
@@ -134,7 +134,7 @@ impl<T> Resequencer<T> {
         }
     }
 
-    fn release(&mut self, message: Numbered<T>) {
+    fn release(&mut self, message: SequencedMessage<T>) {
         let position = message.position;
         if self.senders.len() >= MAX_SENDERS + self.held.len() {
             self.senders
@@ -158,7 +158,8 @@ impl SenderProgress {
     /// Whether a message at `position` is a repeat of this one or of an earlier one.
     fn has_passed(self, position: SequencePosition) -> bool {
         let behind = position.number.map(|it| self.number.wrapping_sub(it));
-        let is_older = position.time.zip(self.time).is_some_and(|(a, b)| a <= b);
+        let is_older =
+            matches!((position.time, self.time), (Some(time), Some(last)) if time <= last);
         !position.begins && is_older && behind.is_some_and(|it| it < 128)
     }
 
@@ -170,7 +171,7 @@ impl SenderProgress {
 }
 
 /// The first number of `held`, if all of them form a run that follows `last` or begins anew.
-fn start_of_run<T>(last: Option<SenderProgress>, held: &[Numbered<T>]) -> Option<u8> {
+fn start_of_run<T>(last: Option<SenderProgress>, held: &[SequencedMessage<T>]) -> Option<u8> {
     let mut run: Vec<_> = held.iter().map(|it| it.position).collect();
     let is_held = |number: u8| run.iter().any(|it| it.number == Some(number));
     let first = match (run.iter().position(|it| it.begins), last) {
@@ -180,10 +181,10 @@ fn start_of_run<T>(last: Option<SenderProgress>, held: &[Numbered<T>]) -> Option
                 it.time.is_none() || last.is_none_or(|last| last.may_be_followed_by(*it))
             };
             let (earlier, later) = run.split_at(index);
-            later
-                .first()
-                .filter(|_| !earlier.iter().any(may_be_old))?
-                .number?
+            if earlier.iter().any(may_be_old) {
+                return None;
+            }
+            later.first()?.number?
         }
         (None, Some(last)) => last.number.wrapping_add(1),
         (None, None) => run
@@ -208,8 +209,8 @@ mod tests {
 
     use super::*;
 
-    fn numbered<T>(message: T, number: Option<u8>, time: u64, begins: bool) -> Numbered<T> {
-        Numbered {
+    fn numbered<T>(message: T, number: Option<u8>, time: u64, begins: bool) -> SequencedMessage<T> {
+        SequencedMessage {
             message,
             position: SequencePosition {
                 sender: 1,
@@ -275,7 +276,7 @@ mod tests {
             let (mut resequencer, mut waiting) = (Resequencer::default(), Vec::new());
             for number in (0..200).filter(|it| *it != 1) {
                 let message = numbered((), Some(number), number.into(), number == 0);
-                resequencer.push(Numbered { bytes, ..message }, Duration::ZERO);
+                resequencer.push(SequencedMessage { bytes, ..message }, Duration::ZERO);
                 waiting.push(resequencer.held.values().map(|(_, it)| it.len()).sum());
             }
             assert_eq!(waiting.iter().max(), Some(&most));

@@ -8,7 +8,7 @@ use tokio::task::consume_budget;
 use tokio_util::sync::CancellationToken;
 
 use super::bundles::OpenBundle;
-use super::resequencer::{Numbered, Resequencer};
+use super::resequencer::{Resequencer, SequencedMessage};
 
 /// A message on its way to its bindings.
 #[derive(Debug)]
@@ -52,7 +52,7 @@ impl TakenMessages {
     /// The next message of the resequencer, of the open bundle, or else of the run. Other tasks get their turn between the
     /// messages of a bundle, and after a whole run.
     pub(super) async fn next(&mut self) -> Option<TakenMessage> {
-        if let Some(Numbered {
+        if let Some(SequencedMessage {
             mut message,
             received,
             ..
@@ -86,7 +86,7 @@ impl TakenMessages {
         position: SequencePosition,
         now: Duration,
     ) {
-        let numbered = Numbered {
+        let numbered = SequencedMessage {
             received: message.delivery.received,
             bytes: message.delivery.message.size(),
             message,

@@ -245,7 +245,7 @@ async fn count_while_ending(kills: bool) -> (Recipe, Plant) {
     (recipe, plant)
 }
 
-async fn until_received(recipe: &Recipe, readings: u64) {
+pub(super) async fn until_received(recipe: &Recipe, readings: u64) {
     wait_for(
         &format!("{readings} readings arrive"),
         TIMEOUT,

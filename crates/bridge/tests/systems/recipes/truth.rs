@@ -16,7 +16,7 @@ use bridge_testkit::{CutMode, Mosquitto, Proxy, RawClient, RawPublish, wait_for,
 use serde_json::{Value, json};
 
 use super::devices::DeviceServers;
-use super::meters::{database, until_rows};
+use super::meters::{database, until_received, until_rows};
 use crate::PROGRAM;
 
 const READINGS: u64 = 36;
@@ -127,18 +127,6 @@ impl Uplink {
             .await
             .expect_all_accepted();
     }
-}
-
-async fn until_received(recipe: &Recipe, least: u64) {
-    wait_for(
-        &format!("{least} messages have come"),
-        TIMEOUT,
-        async || {
-            let metrics = recipe.bridge.metrics().await;
-            (metrics.whole("bridge_source_received_total", &[]) >= Some(least)).then_some(())
-        },
-    )
-    .await;
 }
 
 /// Runs a recipe that writes to the table of its page, and waits until `query` gives the `rows`.

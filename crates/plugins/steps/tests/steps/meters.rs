@@ -319,6 +319,18 @@ fn i42_counts_without_a_time_keep_their_windows_after_the_clock_was_ahead() {
     }
 }
 
+/// The book lists this under "Known failures". When it is corrected, no window has more than two readings.
+#[test]
+fn known_failure_counts_without_a_time_gather_behind_final_windows_in_the_future() {
+    let sent = (0..60).map(|number| {
+        let shown = BEGIN + (number + i64::from((12..15).contains(&number)) * 30) * QUARTER;
+        ((shown, number * 1_000), time(shown).into())
+    });
+    let windows = increases(MemoryState::default(), sent, "15m");
+    assert_eq!(windows.values().sum::<i64>(), 59_000);
+    assert!(windows.values().any(|it| *it > 5_000), "{windows:?}");
+}
+
 #[test]
 fn i42_a_clock_of_the_bridge_that_is_set_back_costs_no_increase() {
     for hours in [1, 5, 20, 9_000] {
