@@ -188,7 +188,9 @@ async fn i43_bundles_wait_in_the_queue_until_the_bridge_that_unpacks_them_has_st
 async fn i21_each_message_of_a_refused_bundle_is_kept_and_can_be_redriven() {
     let cloud = Mosquitto::builder().acl("topic read #").start().await;
     let plant = Mosquitto::start().await;
-    let config = TestConfig::between(plant.url(), cloud.url()).binding(BATCH);
+    // One bundle has all messages. Those behind a refused bundle would wait in the queue, and so be deferred.
+    let batch = "batch: { max_messages: 50, linger: 1m }";
+    let config = TestConfig::between(plant.url(), cloud.url()).binding(batch);
     let bridge = Bridge::start(&config).await;
     bridge.until_live("all/out", 1).await;
     let mut subscriber = subscriber(cloud.port()).await;
