@@ -9,8 +9,10 @@ use std::time::Duration;
 
 use bridge_core::{Message, QoS, Topic, digest_of};
 
-/// So many messages are read back.
+/// At most so many messages are read back.
 const MAX_WRITES: usize = 32;
+/// So many proofs suffice. One alone may have a payload that its topic had before the session can remember.
+const ENOUGH_PROOFS: usize = 3;
 /// Beside the newest message, only so many bytes are read back, because nothing is published meanwhile.
 const MAX_FURTHER_BYTES: usize = 8 << 10;
 /// A larger payload is not read back.
@@ -207,6 +209,16 @@ impl RecentWrites {
 // === impl ReadPlan ===
 
 impl ReadPlan {
+    /// The writes to read first, and the other ones. If the broker has all of the first, it has kept its messages.
+    pub fn split(&self) -> (&[RetainedWrite], &[RetainedWrite]) {
+        let is_proof = |it: &RetainedWrite| it.is_proof && Some(it.number) > self.unread;
+        let mut proofs = (1..).zip(&self.writes).filter(|(_, it)| is_proof(it));
+        match proofs.nth(ENOUGH_PROOFS - 1) {
+            Some((count, _)) => self.writes.split_at(count),
+            None => (&self.writes, &[]),
+        }
+    }
+
     /// What follows if the broker has just those writes for which `is_kept` holds.
     pub fn result(&self, is_kept: impl Fn(&RetainedWrite) -> bool) -> ReadBackResult {
         let Some(oldest_lost) = self.writes.iter().rfind(|it| !is_kept(it)) else {
@@ -283,6 +295,23 @@ mod tests {
             let writes = plan(events).writes;
             let read: String = writes.iter().map(|it| it.topic.as_str()).collect();
             assert_eq!(read, topics, "{events}");
+        }
+    }
+
+    #[test]
+    fn i44_the_newest_three_proofs_are_read_first() {
+        for (events, first, others) in [
+            ("a1 + b1 +", "ba", ""),
+            ("a1 + b1 + c1 + d1 + e1 +", "edc", "ba"),
+            ("a1 + b1 + c1 + d1 + r1 + e1 + e2 + e1 +", "erdcb", "a"),
+            ("a1 + b1 + c1 + d1! + e1 +", "ecba", ""),
+        ] {
+            let topics = |writes: &[RetainedWrite]| -> String {
+                writes.iter().map(|it| it.topic.as_str()).collect()
+            };
+            let plan = plan(events);
+            let (newest, older) = plan.split();
+            assert_eq!([topics(newest), topics(older)], [first, others], "{events}");
         }
     }
 

@@ -10,10 +10,10 @@ const PAUSE_PER_MESSAGE: Duration = Duration::from_millis(5);
 /// The same for a few messages.
 const SHORT_PAUSE: Duration = Duration::from_secs(2);
 
-/// Why two brokers have to be compared. Each reason is damped by itself, so a flapping line delays no restore.
+/// Why two brokers have to be compared. Each reason is damped by itself, so mere gaps delay no restore.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ComparisonReason {
-    /// A session was missing, or the routes have changed.
+    /// A session was missing, a CONNECT has had no answer, or the routes have changed.
     Loss,
     /// The records show a difference, or the last result is out of date.
     Difference,
@@ -68,7 +68,12 @@ impl ComparisonSchedule {
     pub fn end(&mut self, messages: Option<u64>, now: Duration) {
         let mut reasons = std::mem::take(&mut self.running);
         if let Some(first) = reasons.iter().min_by_key(|it| self.delay_of(**it, now)) {
-            self.damping.entry(*first).or_default().fetched(now);
+            // A cut often gives both reasons. If only one were damped, they would take turns.
+            let cut = [ComparisonReason::Gap, ComparisonReason::Loss];
+            let is_cause = |it| it == first || (cut.contains(it) && cut.contains(first));
+            for reason in reasons.iter().filter(|it| is_cause(*it)) {
+                self.damping.entry(*reason).or_default().fetched(now);
+            }
         }
         match messages {
             Some(messages) => self.messages = messages.try_into().unwrap_or(u32::MAX),
@@ -115,6 +120,26 @@ mod tests {
         assert_eq!(schedule.delay(now), Some(Duration::from_secs(512)));
         schedule.request(ComparisonReason::Loss);
         assert_eq!(schedule.delay(now), Some(Duration::ZERO));
+    }
+
+    #[test]
+    fn i44_cuts_with_two_reasons_cause_no_more_comparisons_than_those_with_one() {
+        let comparisons = |reasons: &[ComparisonReason]| {
+            let (mut schedule, mut count) = (ComparisonSchedule::default(), 0);
+            for now in (0..60).map(Duration::from_mins) {
+                for reason in reasons {
+                    schedule.request(*reason);
+                }
+                if schedule.delay(now) == Some(Duration::ZERO) {
+                    schedule.begin();
+                    schedule.end(Some(500), now);
+                    count += 1;
+                }
+            }
+            count
+        };
+        let (gap, loss) = (ComparisonReason::Gap, ComparisonReason::Loss);
+        assert_eq!(comparisons(&[gap, loss]), comparisons(&[gap]));
     }
 
     #[test]

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bridge_core::{Message, QoS, RetainedKey, Subscription, Topic, TopicFilter, digest_of};
 use bridge_mqtt::RetainHandling;
-use bridge_retained::{ReadBackResult, RecentWrites, RetainedWrite};
+use bridge_retained::{ReadBackResult, ReadPlan, RecentWrites, RetainedWrite};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
@@ -16,7 +16,7 @@ use crate::SessionConfig;
 use crate::connection::{MAX_FILTERS_PER_REQUEST, SharedClient};
 use crate::retained::echoes::SessionRecords;
 
-/// How long a new connection waits for the messages, before it publishes.
+/// How long a new connection waits for the messages of one request, before it publishes.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 /// Some brokers send retained messages in the background. They have this long after their SUBACK and a ping.
 const LATE_MESSAGES: Duration = Duration::from_millis(500);
@@ -102,17 +102,11 @@ impl ReadBack {
     pub(super) async fn check(&self, line: &SharedClient, broker: &str) -> ReadBackResult {
         let plan = self.writes.lock().to_read(line.now());
         let taken = self.writes.lock().take();
-        let mut payloads = None;
+        let mut result = None;
         if self.begin_connection(broker) && !plan.writes.is_empty() {
-            let reading = async {
-                self.unsubscribe(line).await;
-                self.read(line, &plan.writes).await
-            };
-            payloads = timeout(READ_TIMEOUT, reading).await.ok().flatten();
+            result = self.read_in_two_steps(line, &plan).await;
         }
-        let result = payloads.map_or(ReadBackResult::Unknown, |payloads| {
-            plan.result(|write| has(&payloads, write))
-        });
+        let result = result.unwrap_or(ReadBackResult::Unknown);
         match result {
             ReadBackResult::Kept | ReadBackResult::Unproven => self.writes.lock().put_back(taken),
             ReadBackResult::Unknown => self.writes.lock().forget_topics(),
@@ -123,6 +117,32 @@ impl ReadBack {
             }
         }
         result
+    }
+
+    /// Reads the older writes only if a newer one is missing. `None` if the broker refuses, or does not answer.
+    async fn read_in_two_steps(
+        &self,
+        line: &SharedClient,
+        plan: &ReadPlan,
+    ) -> Option<ReadBackResult> {
+        let (first, others) = plan.split();
+        let reading = async {
+            self.unsubscribe(line).await;
+            self.read(line, first).await
+        };
+        let mut payloads = timeout(READ_TIMEOUT, reading).await.ok()??;
+        if !others.is_empty() {
+            if first.iter().all(|write| has(&payloads, write)) {
+                return Some(ReadBackResult::Kept);
+            }
+            // With the first ones again, so that one UNSUBSCRIBE ends all subscriptions.
+            let reading = timeout(READ_TIMEOUT, self.read(line, &plan.writes));
+            let Ok(Some(all)) = reading.await else {
+                return Some(ReadBackResult::Lost);
+            };
+            payloads = all;
+        }
+        Some(plan.result(|write| has(&payloads, write)))
     }
 
     /// Completes when a [trial](Self::try_access) is due.
