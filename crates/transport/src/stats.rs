@@ -57,6 +57,8 @@ macro_rules! counters {
             pub(crate) received_bytes: Counter,
             /// The received messages, without the retained ones that a subscription has caused.
             pub(crate) received_published: Counter,
+            /// The messages of a running fetch that found no room. They are not among `dropped_qos0`.
+            pub(crate) dropped_replays: Counter,
             $(pub(crate) $name: Counter,)+
         }
 

@@ -21,6 +21,7 @@ use super::discards::DiscardQueue;
 use super::inbox::Inbox;
 use super::subscriber::{ReceivedMessage, SubscriberEvent};
 use super::subscriptions::SubscriberShell;
+use super::values::fetched::is_only_fetched;
 use crate::connection::MessageHandler;
 use crate::publish::{WriterHandler, WriterShared};
 use crate::retained::echoes::{ArrivalPath, ForwardDecision};
@@ -123,12 +124,13 @@ impl DeliveryHandler {
     }
 
     /// Handles a message for which there is no room.
-    fn overflow(&mut self, ticket: Option<AckTicket>) {
+    fn overflow(&mut self, publish: &Publish, ticket: Option<AckTicket>) {
         let Some(ticket) = ticket else {
             // This may be a retained message of the running fetch, which then has to be repeated.
             let fetch = self.subscriptions.subscriber().dropped();
+            let is_fetched = fetch.is_some() && is_only_fetched(&publish.subscription_ids);
             drop(fetch.map(|fetch| self.subscriptions.receipt(fetch)));
-            return self.session.counters.dropped_qos0.add(1);
+            return self.count_dropped_qos0(is_fetched);
         };
         let is_kept = self.reception.is_kept;
         if is_kept {
@@ -154,6 +156,16 @@ impl DeliveryHandler {
                      session, or set publisher_client_id"
                 }
             );
+        }
+    }
+
+    /// A message of a running fetch is not lost, because that fetch then counts as incomplete.
+    fn count_dropped_qos0(&self, is_fetched: bool) {
+        let counters = &self.session.counters;
+        if is_fetched {
+            counters.dropped_replays.add(1);
+        } else {
+            counters.dropped_qos0.add(1);
         }
     }
 
@@ -307,7 +319,7 @@ impl MessageHandler for DeliveryHandler {
             return;
         }
         if self.overflows {
-            return self.overflow(ticket);
+            return self.overflow(&publish, ticket);
         }
         if self.acks.is_leaving()
             && let Some(ticket) = ticket
@@ -327,6 +339,7 @@ impl MessageHandler for DeliveryHandler {
         let (identifiers, now) = (&mut publish.subscription_ids, self.acks.line.now());
         let received =
             (self.subscriptions.subscriber()).receive(&message, identifiers, publish.dup, now);
+        let is_fetched = matches!(received, ReceivedMessage::Taken(_, Some(_)));
         let arrival = match received {
             ReceivedMessage::Copy => {
                 self.discard_copy(message);
@@ -356,7 +369,9 @@ impl MessageHandler for DeliveryHandler {
             exchange: exchange.flatten(),
             acknowledge: receipt,
         });
-        counters.dropped_qos0.add((!added).into());
+        if !added {
+            self.count_dropped_qos0(is_fetched);
+        }
     }
 
     fn request_answered(&mut self) {

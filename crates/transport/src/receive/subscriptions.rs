@@ -413,13 +413,14 @@ impl SubscriberShell {
 
     fn line_facts(&self) -> LineFacts {
         let (line, config) = (&self.acks.line, &self.writer.config);
+        let counters = &self.writer.counters;
         LineFacts {
             now: line.now(),
             random: rand::random(),
             received: line.received_count(),
             unacknowledged: line.unacknowledged(),
             is_acknowledged: line.is_fully_acknowledged(),
-            dropped_qos0: self.writer.counters.dropped_qos0.get(),
+            dropped_qos0: counters.dropped_qos0.get() + counters.dropped_replays.get(),
             keeps_subscriptions: config.kind.expiry_seconds().is_some() || self.inherits(),
             wanted: self.wanted(),
         }

@@ -264,3 +264,36 @@ async fn a_copy_for_a_fetch_that_comes_after_its_unsuback_is_not_forwarded() {
     let copy = within("the copy is reported", reader.discarded()).await;
     assert_eq!(copy.reason, bridge_core::DiscardReason::OverlapCopy);
 }
+
+#[tokio::test(start_paused = true)]
+async fn i44_fetched_messages_without_room_do_not_count_as_lost() {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
+        connection
+            .accept(&[RawProperty::SubscriptionIdAvailable(1)])
+            .await;
+        while let Some(packet) = connection.read_packet().await {
+            let RawPacket::Subscribe(request) = packet else {
+                connection.send_packet(&RawPacket::PingResp).await;
+                continue;
+            };
+            connection.suback(request.id, &[1]).await;
+            if request.filters[0].0 != "t/+/#" {
+                continue;
+            }
+            for number in 0..5_000 {
+                let mut replay = RawPublish::new(format!("t/{number}"), "on")
+                    .qos(0)
+                    .retained();
+                replay.properties.clone_from(&request.properties);
+                connection.publish(replay).await;
+            }
+        }
+    });
+    let settings = config(broker.port(), "r");
+    let keep_alive = settings.keep_alive;
+    let reader = reader(settings, "t/+");
+    // The inbox has room for 4,096.
+    let has_all = || reader.stats().received >= 5_000;
+    wait_until("all are read", keep_alive, has_all).await;
+    assert_eq!(reader.stats().dropped_qos0, 0);
+}

@@ -11,6 +11,8 @@ struct Rig {
     subscriber: SubscriberMachine,
     wanted: Arc<DesiredSubscriptions>,
     recorded: FilterAudiences,
+    now: Duration,
+    dropped_qos0: u64,
     /// The action that runs.
     action: Option<Action>,
     /// The actions and the other effects so far, in words.
@@ -96,6 +98,8 @@ impl Rig {
             subscriber: SubscriberMachine::new(Arc::new(config), backoff, &wanted),
             wanted,
             recorded: FilterAudiences::new(),
+            now: Duration::ZERO,
+            dropped_qos0: 0,
             action: None,
             log: Vec::new(),
         }
@@ -103,6 +107,8 @@ impl Rig {
 
     fn handle(&mut self, event: SubscriberEvent) {
         let line = LineFacts {
+            now: self.now,
+            dropped_qos0: self.dropped_qos0,
             is_acknowledged: true,
             keeps_subscriptions: true,
             wanted: self.wanted.clone(),
@@ -304,6 +310,20 @@ fn i07_a_filter_counts_as_served_only_when_its_fetched_messages_have_settled() {
         rig.handle(SubscriberEvent::Settled { fetch, is_left });
         assert_eq!(rig.finish().contains(&"Reconnect".to_owned()), is_left);
         assert_eq!(rig.recorded["a/+"], audience);
+    }
+}
+
+#[test]
+fn i44_a_slow_fetch_that_overflows_the_inbox_is_repeated_only_once() {
+    let mut rig = Rig::new();
+    for is_repeated in [true, false] {
+        rig.connect(connack(!is_repeated));
+        let (fetch, is_left) = (rig.fetch_one(), true);
+        rig.now += Duration::from_secs(10);
+        rig.dropped_qos0 += 100;
+        rig.finish();
+        rig.handle(SubscriberEvent::Settled { fetch, is_left });
+        assert_eq!(rig.finish().contains(&"Reconnect".to_owned()), is_repeated);
     }
 }
 

@@ -24,6 +24,12 @@ pub(in crate::receive) const REGULAR_IDENTIFIER: NonZeroU32 = NonZeroU32::MIN;
 /// The last 256 identifiers are for fetches.
 pub(in crate::receive) const FIRST_FETCH_IDENTIFIER: u32 = 268_435_200;
 
+/// Whether no regular subscription has brought the message with these subscription identifiers.
+pub(in crate::receive) fn is_only_fetched(identifiers: &[u32]) -> bool {
+    let lowest = identifiers.iter().min();
+    lowest.is_some_and(|it| *it >= FIRST_FETCH_IDENTIFIER)
+}
+
 /// The fetches of a session that are not over.
 #[derive(Debug, Default)]
 pub(in crate::receive) struct Fetches {
