@@ -263,6 +263,11 @@ impl ClockHistory {
         self.arrival(id, id.created_at())
     }
 
+    /// Names the present boot of the machine.
+    pub fn boot_id(&self) -> Option<String> {
+        self.with(|record| record.boot_id.clone())
+    }
+
     /// Whether any time of arrival is corrected.
     pub fn has_corrections(&self) -> bool {
         self.with(|record| record.periods.iter().find(|it| it.offset != 0).map(drop))

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use bridge_core::{
     Clock, FetchPurpose, LinkState, Name, RecordSequence, RetainedError, RetainedKey,
-    RetainedRecords, SaveInterval, Timestamp,
+    RetainedRecords, SaveInterval, Timestamp, digest_of,
 };
 use bridge_retained::RepairSchedule;
 use tokio::time::{sleep, timeout};
@@ -23,6 +23,8 @@ use crate::RouteSpec;
 const STARTED: u64 = 0;
 const STOPPED: u64 = 1;
 const CONNECTED: u64 = 2;
+/// A digest of the boot in which the destination was last known to have all writes.
+const BOOT: u64 = 3;
 
 /// Repairs the retained messages that one source has for one destination.
 #[derive(Debug)]
@@ -30,7 +32,7 @@ pub(crate) struct SaveIntervalRepair {
     records: Arc<RetainedRecords>,
     /// The session digest of the destination.
     destination: u32,
-    /// The session digest of [`STARTED`] and the other two.
+    /// The session digest of [`STARTED`] and the other three.
     pair: u32,
 }
 
@@ -77,14 +79,9 @@ impl SaveIntervalRepair {
             // In a pair, another replica may have been active since this one was.
             if run.started.is_none() || run.started != self.sequence(STARTED) {
                 if self.start(clock) {
-                    schedule.request(match interval {
-                        // A power cut may have lost the latest records too, so all topics are sent.
-                        SaveInterval::Declared(_) => Timestamp::default(),
-                        // These routes catch up on the topics whose records are lost.
-                        SaveInterval::Assumed => {
-                            self.last_interval(interval.length(), clock.wall())
-                        }
-                    });
+                    schedule.request(self.unsaved_after_crash(interval, clock));
+                } else {
+                    self.note_boot(clock);
                 }
                 run.started = self.sequence(STARTED);
             }
@@ -92,7 +89,10 @@ impl SaveIntervalRepair {
             match schedule.due(now) {
                 Some((since, Duration::ZERO)) => match self.repair(restorer, since, interval).await
                 {
-                    Some(has_fetched) => schedule.done(has_fetched, clock.monotonic()),
+                    Some(has_fetched) => {
+                        schedule.done(has_fetched, clock.monotonic());
+                        self.note_boot(clock);
+                    }
                     None => sleep(GRANT_POLL_INTERVAL).await,
                 },
                 // Both a change of the link and the end of the wait lead to the next check.
@@ -126,6 +126,24 @@ impl SaveIntervalRepair {
         {
             self.note(CONNECTED, clock);
         }
+    }
+
+    fn note_boot(&self, clock: &dyn Clock) {
+        let (key, boot) = (self.key(BOOT), boot_digest(clock));
+        if self.records.set_mark(key, boot, clock.wall()) {
+            self.records.when_saved(|| {});
+        }
+    }
+
+    /// From which time on the destination may lack the writes of a process that has crashed.
+    fn unsaved_after_crash(&self, interval: SaveInterval, clock: &dyn Clock) -> Timestamp {
+        // A power cut may have lost the latest records, so all topics are sent. Catching up would miss a switch that
+        // has returned to its recorded state.
+        let is_same_boot = self.records.mark(self.key(BOOT)) == boot_digest(clock);
+        if interval == SaveInterval::Assumed && is_same_boot {
+            return self.last_interval(interval.length(), clock.wall());
+        }
+        Timestamp::default()
     }
 
     /// When the last interval of a process began that has crashed. The writes of the last second may be those of
@@ -234,4 +252,8 @@ impl Drop for StopRecorder<'_> {
             self.repair.note(STOPPED, &*self.restorer.clock);
         }
     }
+}
+
+fn boot_digest(clock: &dyn Clock) -> u64 {
+    digest_of(clock.history().boot_id().unwrap_or_default().as_bytes())
 }

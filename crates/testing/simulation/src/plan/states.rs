@@ -43,11 +43,7 @@ impl Plan {
             faults.push(fault);
         }
         times.sort_unstable();
-        // A power cut can take back the record of a switch that then returns to its recorded state.
-        let has_power_cut = faults
-            .iter()
-            .any(|it| matches!(it.trouble, Trouble::PowerCut(_)));
-        let has_switches = draw.one_in(2) && !has_power_cut;
+        let has_switches = draw.one_in(2);
         let topics = draw.pick(&[1, 5, 30]);
         let message = |(number, at)| {
             let state = if has_switches {
