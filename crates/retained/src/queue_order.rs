@@ -72,9 +72,16 @@ impl RetainedOffers {
         is_live: bool,
         order: ArrivalOrder<'_>,
     ) -> bool {
+        let records = order.records;
+        if is_shared {
+            records.set_mark(shared_key(key), 1, order.now);
+        }
         let is_overtaken = match self.get(key) {
             Some(latest) => order.is_overtaken_by(offer, latest),
-            None => is_shared && !is_live && order.has_newer_record(key, offer),
+            // The other queue may have been removed before this process began.
+            None => {
+                !is_live && records.mark(shared_key(key)) != 0 && order.has_newer_record(key, offer)
+            }
         };
         if is_shared && !is_overtaken {
             self.note(key, offer, order);
@@ -156,6 +163,14 @@ impl ArrivalOrder<'_> {
         if time > offer.received || self.records.received(key).is_some_and(is_ahead) {
             self.records.note(second_key(key), time, self.now);
         }
+    }
+}
+
+/// The mark that several queues have written to the destination of `key`.
+const fn shared_key(key: RetainedKey) -> RetainedKey {
+    RetainedKey {
+        session: !key.session,
+        topic: 0,
     }
 }
 

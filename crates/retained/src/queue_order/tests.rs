@@ -133,6 +133,17 @@ fn a_queue_does_not_overtake_itself_and_its_retry_hides_no_newer_offer() {
 }
 
 #[test]
+fn i44_a_queue_that_was_removed_before_a_restart_still_overtakes_an_older_message() {
+    let (machine, [older, newer]) = two_messages([0; 3]);
+    let offer_in_new_process = |offer, is_shared| {
+        RetainedOffers::default().is_overtaken((KEY, offer), is_shared, false, machine.order())
+    };
+    assert!(!offer_in_new_process(newer, true));
+    machine.deliver(newer);
+    assert!(offer_in_new_process(older, false));
+}
+
+#[test]
 fn i34_only_the_latest_offers_are_kept() {
     let mut machine = Machine::new();
     let offer = machine.receive(1);

@@ -114,7 +114,7 @@ impl BindingQueues {
     ) -> bool {
         let is_shared = self.names.current().shares_destination.contains(queue);
         // The other queue may have been removed since its offer.
-        if !is_shared && self.offers.lock().is_empty() {
+        if !is_shared && is_live && self.offers.lock().is_empty() {
             return false;
         }
         let key = RetainedKey::of_queue(queue, topic);
