@@ -3,6 +3,9 @@
 use std::fmt;
 use std::sync::Arc;
 
+use serde::de::{SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
 /// Pairs of a name and a value, in order. A name may occur more than once. Cheap to clone.
 ///
 /// All texts are in one buffer. A packet of 4 MiB can have 800,000 pairs, and two `String`s for each
@@ -95,6 +98,38 @@ impl<N: AsRef<str>, V: AsRef<str>> FromIterator<(N, V)> for UserProperties {
 impl From<Vec<(String, String)>> for UserProperties {
     fn from(pairs: Vec<(String, String)>) -> Self {
         pairs.into_iter().collect()
+    }
+}
+
+/// A list of pairs.
+impl Serialize for UserProperties {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(self.iter())
+    }
+}
+
+impl<'de> Deserialize<'de> for UserProperties {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_seq(PairsVisitor)
+    }
+}
+
+/// Packs each pair as soon as it is read.
+struct PairsVisitor;
+
+impl<'de> Visitor<'de> for PairsVisitor {
+    type Value = UserProperties;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a list of pairs")
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut pairs: A) -> Result<Self::Value, A::Error> {
+        let mut all = UserProperties::default();
+        while let Some((name, value)) = pairs.next_element::<(String, String)>()? {
+            all.push(&name, &value);
+        }
+        Ok(all)
     }
 }
 

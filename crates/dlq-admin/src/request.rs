@@ -3,7 +3,7 @@ use std::borrow::Cow;
 use std::fmt;
 use std::time::Duration;
 
-use axum::body::Body;
+use axum::body::{Body, HttpBody as _};
 use axum::extract::{FromRequestParts, Request};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, header};
@@ -63,7 +63,10 @@ async fn collect(mut body: Body, limit: usize) -> Result<bytes::Bytes, Problem> 
         Problem::new(ProblemKind::TooSlow, detail)
     };
     let incomplete = |_| Problem::new(ProblemKind::MalformedJson, "the body is not complete");
-    let (mut bytes, mut deadline) = (Vec::new(), Instant::now() + BODY_TIMEOUT);
+    // A buffer that grows needs twice its size while it is moved.
+    let announced = usize::try_from(body.size_hint().lower()).unwrap_or(limit);
+    let mut bytes = Vec::with_capacity(announced.min(limit));
+    let mut deadline = Instant::now() + BODY_TIMEOUT;
     while let Some(frame) = timeout_at(deadline, body.frame()).await.map_err(too_slow)? {
         let data = frame.map_err(incomplete)?.into_data().unwrap_or_default();
         let length = bytes.len() + data.len();

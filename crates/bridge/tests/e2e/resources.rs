@@ -4,3 +4,4 @@ mod disk;
 mod disk_faults;
 mod many_routes;
 mod memory;
+mod requests;

@@ -399,14 +399,14 @@ impl InjectRequest {
 impl PropertiesInput {
     /// Checks every text.
     pub(crate) fn validate(&self) -> Result<Properties, Problem> {
-        let text = |field, text: Option<&String>| match text {
+        let text = |field, text: Option<&str>| match text {
             Some(text) if text.len() > usize::from(u16::MAX) || text.contains('\0') => {
                 let detail = "a text in MQTT has at most 65,535 bytes, and no NUL";
                 Err(invalid(field, detail))
             }
-            text => Ok(text.cloned()),
+            text => Ok(text.map(str::to_owned)),
         };
-        for (key, value) in &self.user_properties {
+        for (key, value) in self.user_properties.iter() {
             text("properties.user_properties", Some(key))?;
             text("properties.user_properties", Some(value))?;
         }
@@ -435,10 +435,10 @@ impl PropertiesInput {
                 Some(_) => return Err(invalid("properties.payload_format", "it must be 0 or 1")),
             },
             message_expiry: self.message_expiry,
-            content_type: text("properties.content_type", self.content_type.as_ref())?,
+            content_type: text("properties.content_type", self.content_type.as_deref())?,
             response_topic: response_topic.cloned(),
             correlation_data: correlation.map(Into::into),
-            user_properties: self.user_properties.clone().into(),
+            user_properties: self.user_properties.clone(),
         })
     }
 }

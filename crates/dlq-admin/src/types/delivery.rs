@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use bridge_core::UserProperties;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -95,7 +96,7 @@ pub struct PropertiesInput {
     /// Names with values.
     #[serde(default)]
     #[schema(value_type = Vec<Vec<String>>)]
-    pub user_properties: Vec<(String, String)>,
+    pub user_properties: UserProperties,
 }
 
 /// The result of a test message.

@@ -35,7 +35,7 @@ pub(crate) enum ParseError {
     #[error("a second document begins here")]
     ManyDocuments,
     #[error(
-        "the aliases in this file expand to too much data: the limit is 4 MiB and 100,000 values"
+        "the values and aliases in this file expand to too much data: the limit is 4 MiB and 100,000 values"
     )]
     TooManyNodes,
     #[error("this alias refers to a value that contains it")]
