@@ -199,6 +199,16 @@ fn a_secret_in_the_place_of_its_file_is_not_shown() {
     }
 }
 
+#[test]
+fn a_space_behind_the_secret_in_a_file_is_named() {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("secret"), "hunter2 \n").unwrap();
+    let url = "mqtt://localhost:1884";
+    let login = format!("{url}\n    username: u\n    password_file: ./secret");
+    let (said, satisfied) = check_text_in(folder.path(), &with(url, &login));
+    assert!(satisfied && said.contains("ends with a space"), "{said}");
+}
+
 /// `check` itself asserts that `hunter2` is not shown.
 #[test]
 fn a_connection_string_or_a_private_key_in_the_wrong_field_is_not_shown() {

@@ -244,7 +244,13 @@ impl Cursor<'_> {
             FilePath::withheld(&text).0
         };
         if format == "secret-file" && self.document.opens_files {
-            self.accept_file(SecretFile(FilePath(path.clone())).read())?;
+            let secret = self.accept_file(SecretFile(FilePath(path.clone())).read())?;
+            if secret.trim() != secret {
+                self.warn(
+                    "the secret in this file begins or ends with a space, which counts as a part of it",
+                    "remove the space, unless the secret has it",
+                );
+            }
         }
         let files = &mut self.document.state.borrow_mut().files;
         files.insert(self.path.clone(), path.clone());
