@@ -10,9 +10,9 @@ use serde::Deserialize;
 use crate::guard;
 use crate::time_reader::{StatedTime, TimeReader, TimeUnit};
 
-/// The years 2286 to 5138, in nanoseconds. A date that is written as 14 digits lands there if it is read as
-/// milliseconds. People write 9999 for "never".
-const MISREAD_NUMBERS: Range<i128> = 10_i128.pow(19)..10_i128.pow(20);
+/// The years 2603 to 2635, in nanoseconds. A date of this century that is written as 14 digits lands there if it is
+/// read as milliseconds. People write 2999 or 9999 for "never".
+const MISREAD_NUMBERS: Range<i128> = 20 * 10_i128.pow(18)..21 * 10_i128.pow(18);
 
 /// Drops a message that arrives after the time that it names, and lets any other one expire then.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]

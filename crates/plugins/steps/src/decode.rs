@@ -191,7 +191,10 @@ impl Step for Decode {
     }
 
     fn sequence_position(&self, message: &Message) -> Option<SequencePosition> {
-        self.whole_node.then(|| sequence_position(message))?
+        if !self.whole_node {
+            return None;
+        }
+        sequence_position(message)
     }
 
     fn splits(&self) -> bool {
@@ -293,6 +296,9 @@ impl Step for SparkplugRebirth {
     }
 
     fn sequence_position(&self, message: &Message) -> Option<SequencePosition> {
-        self.0.whole_node.then(|| sequence_position(message))?
+        if !self.0.whole_node {
+            return None;
+        }
+        sequence_position(message)
     }
 }

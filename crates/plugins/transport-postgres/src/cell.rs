@@ -109,11 +109,19 @@ impl ItemType {
             return Ok(text.into());
         }
         let mut out = String::with_capacity(text.len());
-        for part in text.split_inclusive(MARKS) {
+        let mut is_quoted = false;
+        let is_mark = |it: char| {
+            is_quoted ^= it == '"';
+            !is_quoted && MARKS.contains(&it)
+        };
+        for part in text.split_inclusive(is_mark) {
             let (item, mark) = part.split_at(part.trim_end_matches(MARKS).len());
             match item.trim().trim_matches('"') {
                 word if word.is_empty() || word.eq_ignore_ascii_case("null") => out.push_str(item),
-                word => out.push_str(self.cell(word)?.as_deref().unwrap_or("NULL")),
+                word => match self.cell(word)? {
+                    Some(cell) if cell == word => out.push_str(item),
+                    cell => out.push_str(cell.as_deref().unwrap_or("NULL")),
+                },
             }
             out.push_str(mark);
         }
@@ -317,6 +325,7 @@ mod tests {
             ),
             ("text[]", "[]", "{}"),
             ("integer[]", "{1,2}", "{1,2}"),
+            ("real[]", r#"{"1,5",NaN}"#, r#"{"1,5",NULL}"#),
             ("integer[]", "[1e3]", r#"{"1000"}"#),
             ("real", "-nan(ind)", "NULL"),
             ("real", "1e999", "NULL"),

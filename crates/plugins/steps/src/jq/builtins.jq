@@ -1,5 +1,6 @@
 # Built-ins that jaq does not have, or whose results differ from those of jq. These are not rewritten,
 # so they must have no assignment.
+def keys: keys_unsorted | _sort_by(.);
 def toboolean: if isboolean then . elif . == "true" then true elif . == "false" then false
   else error("cannot parse this as a boolean") end;
 def _number: if isnumber then . else error("a bound or a count must be a number") end;
@@ -18,10 +19,12 @@ def IN(xs): . as $x | any(xs; . == $x);
 def IN(source; xs): any(source | IN(xs); .);
 def index($x): indices($x)[0];
 def rindex($x): indices($x)[-1];
-def _comparable(f): if isarray | not then error("only an array has a minimum or a maximum") end
+def _comparable(f): if isarray | not then error("only the items of an array can be ordered") end
   | map(select([f] | all(. != null and (isnan or isinfinite | not))))
   | if map([f | type]) | unique | length > 1
     then error("cannot order values of different types; `tonumber` reads a number in a string") end;
+def sort_by(f): _comparable(f) as $_ | _sort_by(f);
+def sort: sort_by(.);
 def min_by(f): reduce (_comparable(f) | min_by_or_empty(f)) as $x (null; $x);
 def max_by(f): reduce (_comparable(f) | max_by_or_empty(f)) as $x (null; $x);
 def min: min_by(.);

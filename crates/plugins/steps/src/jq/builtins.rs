@@ -31,19 +31,20 @@ const ALLOWED: &str = "
     empty error error_empty null true false not select tostring @text
     isfinite isnormal values nulls booleans numbers finites normals strings arrays objects iterables scalars
     repeat recurse while until first last isempty all any path map
-    keys keys_unsorted key_values to_entries
-    add sort sort_by group_by unique unique_by
+    keys_unsorted key_values to_entries
+    add group_by unique unique_by
     min_by_or_empty max_by_or_empty abs floor round ceil
     split explode utf8bytelength ascii_downcase ascii_upcase
     startswith endswith ltrimstr rtrimstr trim ltrim rtrim
     match capture capture_of_match splits fromdate";
 
 /// Functions of jaq that accept too much. `builtins.jq` checks the arguments, and calls them by the second name.
-const WRAPPED: [(&str, &str); 4] = [
+const WRAPPED: [(&str, &str); 5] = [
     ("range", "_range"),
     ("limit", "_limit"),
     ("skip", "_skip"),
     ("implode", "_implode"),
+    ("sort_by", "_sort_by"),
 ];
 
 /// What `@uri` escapes: all but the unreserved characters of RFC 3986.

@@ -140,6 +140,8 @@ fn a_deadline_that_is_a_date_of_digits_is_not_taken_for_milliseconds() {
     );
     let described = "deadline: { from: ., format: '%Y%m%d%H%M%S', zone: UTC }";
     gives(described, &["payload: '20200101000000'"], &[]);
+    let never = r#"payload: '"2999-12-31T23:59:59Z"'"#;
+    gives("deadline: ., transform: type", &[never], &["string"]);
 }
 
 #[test]

@@ -47,9 +47,12 @@ fn i43_an_order_with_a_missing_value_is_false_and_one_of_two_types_is_an_error()
         "[.t, 100] | min > 0",
         "[1, {error: 1}] | max > 0",
         "[.] + [{t: 1}] | max_by(.t).t > 0",
+        "[.t, 100] | sort | first > 0",
+        "[.] + [{t: 1}] | sort_by(.t) | first.t > 0",
     ] {
         assert_fails(filter(source).run(r#"{"t":"20"}"#), "cannot order");
     }
+    assert!(filter("[7, null, 5] | sort == [null, 5, 7]").passes("t", "{}"));
     assert_fails(filter(r#".t > "80""#).run(r#"{"t":"9"}"#), "another order");
     assert!(filter(r#".t < "b" and ([null, 5, 7] | min) == 5"#).passes("t", r#"{"t":"a"}"#));
 }
