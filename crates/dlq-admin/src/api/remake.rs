@@ -80,15 +80,19 @@ impl Remaker {
         if count == self.left {
             return Ok(());
         }
-        let (new, mut result) = (self.new_dead_letters().await?, Ok(()));
+        let new = self.new_dead_letters().await?;
         self.left = if new.is_empty() { count } else { 0 };
+        let mut result = Ok(());
         for (binding, entries) in new {
-            result = result.and(self.remake(&binding, &entries).await);
+            if !self.control.is_on_standby_for(&binding) {
+                result = result.and(self.remake(&binding, &entries).await);
+            }
         }
         result
     }
 
-    /// Dry runs find the `entries` whose originals give a result. So a restart repeats no message.
+    /// Dry runs find the `entries` whose originals give a result. So the other ones, which stay, cause no resend after
+    /// each start. Only a restart before the deletion repeats messages.
     async fn remake(&mut self, binding: &BindingKey, entries: &[EntryId]) -> Result<(), Problem> {
         let mut parts: Vec<_> = entries.chunks(MAX_IDS).collect();
         while let Some(part) = parts.pop() {
@@ -102,14 +106,15 @@ impl Remaker {
                 parts.extend(part.chunks(part.len().div_ceil(2)));
                 continue;
             }
-            self.tried
-                .extend(part.first().map(|it| (binding.clone(), it.seq)));
+            if let Some(newest) = part.first() {
+                self.tried.insert(binding.clone(), newest.seq);
+            }
             self.delete_remade().await?;
         }
         Ok(())
     }
 
-    /// Those of each binding that this replica sends, the newest first.
+    /// Those of each binding, the newest first.
     async fn new_dead_letters(&self) -> Result<BTreeMap<BindingKey, Vec<EntryId>>, Problem> {
         let (mut all, mut cursor) = (BTreeMap::<_, Vec<_>>::new(), None);
         loop {
@@ -128,7 +133,6 @@ impl Remaker {
             }
             cursor = page.next;
             if cursor.is_none() {
-                all.retain(|binding, _| !self.control.is_on_standby_for(binding));
                 return Ok(all);
             }
         }

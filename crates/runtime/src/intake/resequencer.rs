@@ -157,10 +157,14 @@ impl<T> Resequencer<T> {
 impl SenderProgress {
     /// Whether a message at `position` is a repeat of this one or of an earlier one.
     fn has_passed(self, position: SequencePosition) -> bool {
-        let behind = position.number.map(|it| self.number.wrapping_sub(it));
-        let is_older =
-            matches!((position.time, self.time), (Some(time), Some(last)) if time <= last);
-        !position.begins && is_older && behind.is_some_and(|it| it < 128)
+        let (Some(number), Some(time), Some(last)) = (position.number, position.time, self.time)
+        else {
+            return false;
+        };
+        if position.begins || number == self.number.wrapping_add(1) {
+            return false;
+        }
+        time < last || (time == last && self.number.wrapping_sub(number) < 128)
     }
 
     /// Whether a message at `position` is close enough ahead to have overtaken the next one.
@@ -255,6 +259,7 @@ mod tests {
             ("4 2 | 5", "| 4 2 5"),
             // A repeat does not wait, and ends no wait.
             ("B0 1 3 1 2", "B0 1 1 2 3"),
+            ("B200@9 3@2 202@11 201@10", "B200@9 3@2 201@10 202@11"),
             // After a gap nothing waits, until the sender begins again.
             ("B0 2 4 | 6 5 B0@7 2@9 1@8", "B0 | 2 4 6 5 B0@7 1@8 2@9"),
             ("B0 2 end", "B0 2 end"),

@@ -58,7 +58,8 @@ impl TakenMessages {
             ..
         }) = self.resequencer.pop()
         {
-            (message.delivery.received, message.is_in_order) = (received, true);
+            message.delivery.received = received;
+            message.is_in_order = true;
             return Some(message);
         }
         if let Some(bundle) = &mut self.bundle

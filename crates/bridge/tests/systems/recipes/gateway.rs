@@ -452,6 +452,27 @@ async fn i42_no_point_with_a_wrong_time_leaves_after_the_clock_is_corrected() {
 }
 
 #[tokio::test]
+async fn i42_only_a_point_without_its_original_stays_a_dead_letter_after_the_clock_is_corrected() {
+    let topic = "garage/sensor/power/state";
+    let (gateway, plant, _database, influx) = device_recipe("esphome", (topic, "1")).await;
+    let recipe = &gateway.recipe;
+    recipe.command("bindings pause readings/history").await;
+    // An injected message is not in the archive.
+    publish(&plant, &[(topic, "2")]).await;
+    recipe.command(&format!("inject readings {topic} 3")).await;
+    publish(&plant, &[(topic, "4")]).await;
+    recipe.settled("readings", "latest", 3, 0).await;
+
+    gateway.clock.jump(6 * HOUR);
+    until_status(&recipe.installation, "clock_corrected").await;
+    recipe.command("bindings resume readings/history").await;
+    recipe.settled("readings", "history", 2, 1).await;
+
+    let hours = ["2", "3", "4"].map(|it| hours_of(&influx, it));
+    assert_eq!(hours, [vec![10], vec![], vec![10]]);
+}
+
+#[tokio::test]
 async fn i42_a_clock_that_is_an_hour_behind_for_one_reading_does_not_change_the_sum_of_a_day() {
     for time in [".time", "$received"] {
         let (plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());

@@ -303,6 +303,26 @@ async fn a_final_slash_does_not_matter_and_a_refused_request_is_a_condition() {
 }
 
 #[tokio::test]
+async fn a_client_that_logs_in_only_after_a_401_does_not_count_as_refused() {
+    let port = PortLease::take();
+    let url = format!("http://127.0.0.1:{}", port.port());
+    let site = holding(&format!("url: '{url}', username: u, password: p"), "['#']").await;
+    site.subscribed().await;
+    let (none, login) = (&[][..], &[("authorization", "Basic dTpw")][..]);
+    // Only the last request is a second one without a login.
+    for (headers, status) in [(none, 401), (login, 202), (none, 401), (none, 401)] {
+        let answer = http::request(port.port(), "POST", "/t", headers, "1").await;
+        assert_eq!(answer.unwrap().status, status);
+    }
+    let conditions = wait_for("the refusal is shown", TIMEOUT, async || {
+        let conditions = site.api("GET", "conditions").await.to_string();
+        conditions.contains("with 401").then_some(conditions)
+    })
+    .await;
+    assert!(conditions.contains("1 since the start"), "{conditions}");
+}
+
+#[tokio::test]
 async fn two_bridges_speak_https_with_certificates_and_a_reload_changes_them() {
     let (authority, port) = (CertificateAuthority::new(), PortLease::take());
     let session = |own: &bridge_testkit::CertifiedKeyFiles| {

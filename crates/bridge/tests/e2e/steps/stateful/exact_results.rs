@@ -406,6 +406,25 @@ async fn i43_swapped_sparkplug_messages_keep_their_names_and_a_real_gap_ends_the
 }
 
 #[tokio::test]
+async fn i43_a_stop_loses_no_sparkplug_message_of_qos_0_that_waits_for_an_earlier_one() {
+    let steps = "steps: [decode: sparkplug_values, filter: '.value > 0']";
+    let mut env = Fixture::start(|config| config.route(steps)).await;
+    let birth = SparkplugNode { births: 0 }.birth(*FIRST, 0);
+    let data = SparkplugNode::data(*FIRST + 2, 2, 1);
+    let messages = [("NBIRTH", birth), ("NDATA", data)]
+        .map(|(kind, it)| RawPublish::new(format!("spBv1.0/g/{kind}/n"), it).qos(0));
+    let behind = RawPublish::new("spBv1.0/STATE/host", "{}");
+    env.publish(messages.into_iter().chain([behind])).await;
+    wait_for("the message behind it is taken", TIMEOUT, async || {
+        (env.metric("bridge_source_received_total", &[]).await >= Some(2)).then_some(())
+    })
+    .await;
+    env.bridge.restart().await;
+    env.until("it is a dead letter", |it| it.dead_letters == 1)
+        .await;
+}
+
+#[tokio::test]
 async fn gaps_of_many_sparkplug_nodes_do_not_hold_up_a_source_with_a_small_window() {
     let steps = "steps: [decode: sparkplug_values, filter: '.value > 0']";
     let builder = Fixture::builder(|config| config.plant("protocol: '3.1.1'").route(steps));
