@@ -540,7 +540,8 @@ routes:
             peak >> 10
         );
         assert!(peak < 64 << 10, "{peak} KiB");
-        assert!(!measured.env.stderr().contains("retained_records_full"));
+        let log = measured.env.stderr();
+        assert!(!log.contains("retained_records_full") && !log.contains("source_loss"));
     }
 }
 
