@@ -174,6 +174,14 @@ impl TwoWayValue {
         state.number
     }
 
+    /// This is the last replay of its topic. If it has the latest payload, the record need not explain the earlier
+    /// ones any more, so a client's message cannot be mistaken for one of them.
+    pub fn replayed_last(self, state: &mut TwoWayState) {
+        if self.is_accepted(*state) {
+            forget_replaced(state);
+        }
+    }
+
     /// The broker has sent this replay, which the record does not explain. A comparison decides about it.
     pub fn seen(self, state: &mut TwoWayState) {
         state.predates_bridge |= state.payload.is_none() && state.pending.is_none();

@@ -44,6 +44,8 @@ pub struct ReplayWindow {
 #[derive(Debug, Clone)]
 pub struct ExpectedReplay {
     request: usize,
+    /// No later request can bring a replay of the topic.
+    pub is_last: bool,
     /// What the bindings get.
     pub rule: ReplayRule,
     /// The record at the time of the request, if the bridge has changed it since.
@@ -129,6 +131,7 @@ impl ReplayWindow {
         };
         Some(ExpectedReplay {
             request,
+            is_last: open.len() == 1 && !is_repeated,
             rule,
             earlier: earlier(request),
         })

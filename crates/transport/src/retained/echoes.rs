@@ -340,6 +340,9 @@ impl TwoWayTopics {
             return self.receive_echo(message, value);
         }
         self.window.arrived(&expected, value);
+        if expected.is_last {
+            self.records.update(value.key, |it| value.replayed_last(it));
+        }
         let is_replay = provenance != Provenance::Unknown
             || is_marked
             || replay.is_some()
