@@ -351,7 +351,16 @@ impl TwoWayJudge<'_> {
             "{topic} ends with {values:?}; reported: {}",
             self.is_reported
         );
-        Some(Finding::new("I44", seen))
+        // Only a redrive repeats a refused message. Its dead letter ends with the process if the store fails, and
+        // an ephemeral session does not bring the message again.
+        let is_refused = |from: &BrokerSide, to: &BrokerSide| {
+            let write = from.last_write();
+            write.is_some_and(|(at, _)| to.has_refused_since(at) && self.store_fails_at(at))
+        };
+        let is_refused =
+            is_refused(&self.writer, &self.other) || is_refused(&self.other, &self.writer);
+        let is_lost = self.plan.ephemeral && is_refused && self.is_reported;
+        Some(Finding::new("I44", seen).unless(is_lost.then_some(Exception::EphemeralSession)))
     }
 
     /// I08: a one-way route of the same session brings the last message of the writer to its destination.
