@@ -81,6 +81,8 @@ struct WrittenTopic {
     /// One byte of the digest of each of the last payloads, the newest last. So a switch that returns to an earlier
     /// state is recognised.
     history: [u8; 8],
+    /// The topic has had a message before this session wrote it.
+    is_older: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -103,7 +105,7 @@ impl RecentWrites {
     }
 
     /// A retained message is being sent. If it is returned, give it to [`Self::accepted`] after its answer.
-    /// `is_recorded` says whether the store knows of an earlier message of the topic.
+    /// `is_recorded` says whether the topic may have had an earlier message.
     pub fn sending(
         &mut self,
         message: &Message,
@@ -121,12 +123,18 @@ impl RecentWrites {
         }
         self.number += 1;
         let [mark, ..] = payload.to_le_bytes();
-        let is_proof = known.map_or_else(|| !is_recorded(), |it| !it.history.contains(&mark));
+        let is_older = known.map_or_else(is_recorded, |it| it.is_older);
+        let is_proof = known.map_or(!is_older, |it| it.is_new_payload(mark));
         let mut history = known.map_or([mark; 8], |it| it.history);
         history[0] = mark;
         history.rotate_left(1);
         let latest = LatestWrite::Open(self.number);
-        self.topics.insert(topic, WrittenTopic { latest, history });
+        let written = WrittenTopic {
+            latest,
+            history,
+            is_older,
+        };
+        self.topics.insert(topic, written);
         self.accepted.retain(|it| it.topic != message.topic);
         let bytes = message.payload.len();
         if message.qos == QoS::AtMostOnce || bytes > MAX_PAYLOAD_BYTES {
@@ -203,6 +211,18 @@ impl RecentWrites {
         if self.number > 0 {
             self.unread = Some(self.number);
         }
+    }
+}
+
+// === impl WrittenTopic ===
+
+impl WrittenTopic {
+    /// Whether the topic has not had the payload with this byte of a digest.
+    fn is_new_payload(&self, mark: u8) -> bool {
+        // The second payload may be the other state of a switch, which an earlier process has written.
+        let [oldest, ..] = self.history;
+        let may_be_switch = self.is_older && self.history.iter().all(|it| *it == oldest);
+        !may_be_switch && !self.history.contains(&mark)
     }
 }
 
@@ -328,7 +348,8 @@ mod tests {
             ("a1 + b1 +", "ab", Lost),
             ("a1! + b1 +", "", Kept),
             ("a1! + r1 +", "", Unproven),
-            ("a1! + r1 + r2 +", "", Kept),
+            ("a1! + r1 + r2 +", "", Unproven),
+            ("a1! + r1 + r2 + r3 +", "", Kept),
             ("a1! + r1 + b1 +", "b", Lost),
             ("b1 + a1! +", "", Unproven),
             ("a1* + b1 + b2 + b1 +", "", Unproven),

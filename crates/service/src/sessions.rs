@@ -153,12 +153,14 @@ impl Sessions {
                 let shared = permit.clone().filter(|_| !is_ephemeral);
                 let writer = reader.and_then(|reader| reader.writer(shared));
                 let writer = writer.or_else(|| {
-                    session.start_writer_with_state(
-                        &usage,
-                        clock.clone(),
-                        permit,
-                        self.state.clone(),
-                    )
+                    let state = SessionState {
+                        own: self.state.clone(),
+                        other: None,
+                        is_shared: config.shared_queue().is_some(),
+                        retained: self.retained.clone(),
+                        id: config.session_ids.get(name).cloned(),
+                    };
+                    session.start_writer_with_state(&usage, clock.clone(), permit, state)
                 });
                 self.writers
                     .extend(writer.map(|writer| (name.clone(), writer)));

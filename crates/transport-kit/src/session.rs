@@ -65,7 +65,7 @@ pub trait Session: Any + Send + Sync + fmt::Debug {
         usage: &SessionUse,
         clock: Arc<dyn Clock>,
         permit: Option<Arc<dyn Permit>>,
-        state: Arc<dyn StateStore>,
+        state: SessionState,
     ) -> Option<Arc<dyn SessionWriter>> {
         drop(state);
         self.start_writer(usage, clock, permit)
@@ -119,7 +119,7 @@ pub trait SessionReader: Source {
     }
 }
 
-/// Where a reader records what its server keeps for it.
+/// Where a session records what its server keeps for it.
 #[derive(Debug, Clone)]
 pub struct SessionState {
     /// The store of the session: that of the lease if the session is exclusive.

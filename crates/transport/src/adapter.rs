@@ -2,9 +2,7 @@
 
 use std::sync::Arc;
 
-use bridge_core::{
-    BoxFuture, Clock, MemoryState, Outgoing, Permit, Source as _, SourceState, StateStore,
-};
+use bridge_core::{BoxFuture, Clock, Outgoing, Permit, Source as _, SourceState};
 use bridge_net::credentials::CredentialStore;
 use bridge_transport_kit::{
     DesiredSubscriptions, ProbeOptions, ProbeReport, Roles, Session, SessionInfo, SessionReader,
@@ -125,7 +123,7 @@ impl Session for SessionConfig {
         clock: Arc<dyn Clock>,
         permit: Option<Arc<dyn Permit>>,
     ) -> Option<Arc<dyn SessionWriter>> {
-        self.start_writer_with_state(usage, clock, permit, Arc::new(MemoryState::default()))
+        self.start_writer_with_state(usage, clock, permit, SessionState::default())
     }
 
     fn start_writer_with_state(
@@ -133,7 +131,7 @@ impl Session for SessionConfig {
         usage: &SessionUse,
         clock: Arc<dyn Clock>,
         permit: Option<Arc<dyn Permit>>,
-        state: Arc<dyn StateStore>,
+        state: SessionState,
     ) -> Option<Arc<dyn SessionWriter>> {
         if self.connections > 1 {
             return Some(Arc::new(WriterPool::start(

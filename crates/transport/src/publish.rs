@@ -22,11 +22,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, BoxFuture, Clock, LinkState, MemoryState, Outage, Permit, Publication, QoS,
-    Quantity, ReconnectOutcome, SaveInterval, Sink, StateStore,
+    BindingKey, BoxFuture, Clock, LinkState, Outage, Permit, Publication, QoS, Quantity,
+    ReconnectOutcome, SaveInterval, Sink,
 };
 use bridge_mqtt::{AckTicket, ConnectionParams, Publish};
 use bridge_retained::{ReadBackResult, StateLossDetector};
+use bridge_transport_kit::SessionState;
 use parking_lot::{Mutex, MutexGuard};
 use std::task::Context;
 use tokio::sync::{Notify, OwnedSemaphorePermit};
@@ -85,7 +86,8 @@ pub(crate) struct WriterShared {
     pub(crate) drops: DropCounter,
     link: LinkWatch,
     state_loss: Mutex<StateLossDetector>,
-    /// `None` if the session does not read its retained messages back.
+    /// `None` if the session does not read its retained messages back. A reader could not tell them from the messages
+    /// of its routes.
     read_back: Option<ReadBack>,
     /// The resumed session has subscriptions of an earlier use, so the next one has to be new.
     has_subscriptions: AtomicBool,
@@ -98,13 +100,7 @@ pub(crate) struct WriterShared {
 impl MqttWriter {
     /// Starts connecting. Must be called within a tokio runtime.
     pub fn start(config: SessionConfig, identity: WriterIdentity, clock: Arc<dyn Clock>) -> Self {
-        Self::start_with_state(
-            config,
-            identity,
-            clock,
-            None,
-            Arc::new(MemoryState::default()),
-        )
+        Self::start_with_state(config, identity, clock, None, SessionState::default())
     }
 
     /// Like [`MqttWriter::start`], for a session that only connects while `permit` permits it.
@@ -115,17 +111,18 @@ impl MqttWriter {
         clock: Arc<dyn Clock>,
         permit: Arc<dyn Permit>,
     ) -> Self {
-        let state = Arc::new(MemoryState::default());
+        let state = SessionState::default();
         Self::start_with_state(config, identity, clock, Some(permit), state)
     }
 
-    /// Like the other ways to start, but the writer records in `state` whether the broker shows its drop counter.
+    /// Like the other ways to start, but the writer records in `state` whether the broker shows its drop counter, and
+    /// finds there which retained topics have had a message before.
     pub fn start_with_state(
         config: SessionConfig,
         identity: WriterIdentity,
         clock: Arc<dyn Clock>,
         permit: Option<Arc<dyn Permit>>,
-        state: Arc<dyn StateStore>,
+        state: SessionState,
     ) -> Self {
         Self::begin(config, identity, clock, permit, state, Vec::new())
     }
@@ -136,7 +133,7 @@ impl MqttWriter {
         identity: WriterIdentity,
         clock: Arc<dyn Clock>,
         permit: Option<Arc<dyn Permit>>,
-        state: Arc<dyn StateStore>,
+        state: SessionState,
         depends_on: Vec<Arc<WriterShared>>,
     ) -> Self {
         let config = Arc::new(config);
@@ -160,6 +157,11 @@ impl MqttWriter {
             Arc::clone(&counters),
             permit,
         );
+        // Each of several connections knows only its own topics.
+        let read_back = (config.repairs_retained && config.connections == 1).then(|| {
+            let records = SessionRecords::of(&state, &config.name, Arc::clone(&clock));
+            ReadBack::new(records, &config)
+        });
         // A connection that only publishes has no two-way topics.
         let records = SessionRecords {
             all: Arc::default(),
@@ -167,8 +169,16 @@ impl MqttWriter {
             clock: Arc::clone(&clock),
         };
         let two_way = TwoWayTopics::new(records, String::new(), false);
-        let drops = DropCounter::new(&config, &line, &counters, &clock, state, false);
-        let shared = WriterShared::new(config, counters, line, role.clone(), two_way, drops);
+        let drops = DropCounter::new(&config, &line, &counters, &clock, state.own, false);
+        let shared = WriterShared::new(
+            config,
+            counters,
+            line,
+            role.clone(),
+            two_way,
+            drops,
+            read_back,
+        );
         let side = DependentRole::new(WriterRole(Arc::clone(&shared)), depends_on);
         let task = SessionTask::spawn(shared.config.name.clone(), role, clock, |cancel| {
             session.run(side, cancel)
@@ -292,14 +302,12 @@ impl WriterShared {
         role: ConnectionRole,
         two_way: TwoWayTopics,
         drops: DropCounter,
+        read_back: Option<ReadBack>,
     ) -> Arc<Self> {
         let is_persistent = config.kind != SessionKind::Ephemeral;
         let brokers = config.brokers.iter().count();
-        // A reader could not tell these messages from those of its routes, and each of several connections knows
-        // only its own topics.
-        let reads_back = config.repairs_retained && !role.subscribes() && config.connections == 1;
         Arc::new(Self {
-            read_back: reads_back.then(|| ReadBack::new(two_way.records().clone(), &config)),
+            read_back,
             state_loss: Mutex::new(StateLossDetector::new(is_persistent, brokers, line.now())),
             has_subscriptions: AtomicBool::new(false),
             found_subscriptions: Notify::new(),

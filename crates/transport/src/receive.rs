@@ -28,8 +28,8 @@ use std::time::Duration;
 
 use bridge_core::{
     Backoff, BoxFuture, Clock, Delivery, DiscardedMessage, FlowControl, Outage, Permit, ReadLimit,
-    ReconnectOutcome, RetainedError, RetainedKey, RetainedRequest, RetainedSource, Source,
-    SourceConnection, SourceState, SourceWindow, TopicFilter, TwoWayObserver, UnsettledMessages,
+    ReconnectOutcome, RetainedError, RetainedRequest, RetainedSource, Source, SourceConnection,
+    SourceState, SourceWindow, TopicFilter, TwoWayObserver, UnsettledMessages,
 };
 use bridge_transport_kit::{DesiredSubscriptions, SessionState};
 use tokio::sync::Notify;
@@ -186,19 +186,13 @@ impl MqttReader {
             Some(permit.unwrap_or_else(|| writer_permit.clone())),
         )
         .with_store(state.own.clone());
-        let records = SessionRecords {
-            all: Arc::clone(&state.retained),
-            session: RetainedKey::session_digest(
-                state.id.as_ref().unwrap_or(&config.name).as_str(),
-            ),
-            clock: Arc::clone(&clock),
-        };
+        let records = SessionRecords::of(&state, &config.name, Arc::clone(&clock));
         let one_way = OneWayTopics::new(&records, is_exclusive);
         let mut two_way = TwoWayTopics::new(records, config.client_id.clone(), is_exclusive);
         two_way.may_lack_flags = config.protocol == bridge_mqtt::Protocol::V311;
         let acks = Arc::new(AckSender::new(Arc::clone(&line), Arc::clone(&counters)));
         let drops = DropCounter::new(&config, &line, &counters, &clock, state.own.clone(), true);
-        let session = WriterShared::new(config, counters, line, role.clone(), two_way, drops);
+        let session = WriterShared::new(config, counters, line, role.clone(), two_way, drops, None);
         let subscriptions = SubscriberShell::new(
             wanted,
             tuning.resubscribe,

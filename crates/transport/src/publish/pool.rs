@@ -18,9 +18,9 @@ use std::time::Duration;
 
 use bridge_core::{
     BindingKey, BoxFuture, Clock, ConnectionLimits, LinkState, Outage, Permit, Publication,
-    ReconnectOutcome, SaveInterval, Sink, StateStore, Topic, process_task,
+    ReconnectOutcome, SaveInterval, Sink, Topic, process_task,
 };
-use bridge_transport_kit::{SessionStats, SessionWriter};
+use bridge_transport_kit::{SessionState, SessionStats, SessionWriter};
 use futures_util::future::{join_all, select_all};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc};
@@ -67,7 +67,7 @@ impl WriterPool {
         config: &SessionConfig,
         clock: &Arc<dyn Clock>,
         permit: Option<&Arc<dyn Permit>>,
-        state: &Arc<dyn StateStore>,
+        state: &SessionState,
     ) -> Self {
         // A later process may have another number of connections. It must find no QoS 2 message in
         // these sessions, because the topic of that message may take another connection then.

@@ -8,6 +8,7 @@ use std::time::Duration;
 use bridge_core::{Message, QoS, RetainedKey, Subscription, Topic, TopicFilter, digest_of};
 use bridge_mqtt::RetainHandling;
 use bridge_retained::{ReadBackResult, ReadPlan, RecentWrites, RetainedWrite};
+use futures_util::FutureExt as _;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
@@ -79,8 +80,10 @@ impl ReadBack {
     pub(super) fn sending(&self, message: &Message, now: Duration) -> Option<RetainedWrite> {
         self.sent.notify_one();
         let is_recorded = || {
-            let key = RetainedKey::in_session(self.records.session, &message.topic);
-            self.records.all.get(key).is_some()
+            let SessionRecords { all, session, .. } = &self.records;
+            let is_complete = all.loaded().now_or_never().is_some() && !all.has_forgotten();
+            let key = RetainedKey::in_session(*session, &message.topic);
+            !is_complete || all.get(key).is_some()
         };
         self.writes.lock().sending(message, now, is_recorded)
     }

@@ -11,8 +11,8 @@ mod tests;
 use std::sync::Arc;
 
 use bridge_core::{
-    Acknowledge, BindingKey, Clock, FilterTrie, Message, OfferState, OneWayState, QoS, Receipt,
-    RetainedDigest, RetainedKey, RetainedOrigin, RetainedRecords, RetainedReplay, Topic,
+    Acknowledge, BindingKey, Clock, FilterTrie, Message, Name, OfferState, OneWayState, QoS,
+    Receipt, RetainedDigest, RetainedKey, RetainedOrigin, RetainedRecords, RetainedReplay, Topic,
     TopicFilter, TwoWayEvent, TwoWayState, short_digest_of,
 };
 use bridge_mqtt::ConnAck;
@@ -20,6 +20,7 @@ use bridge_retained::{
     MissingSessions, Provenance, ReplayCause, ReplayRule, ReplayWindow, TwoWayValue,
     forget_replaced, may_have_deleted,
 };
+use bridge_transport_kit::SessionState;
 
 use super::marks::EchoMarks;
 use super::observers::{Observers, Repair};
@@ -498,6 +499,15 @@ fn crossing(bindings: Option<Arc<[BindingKey]>>, qos: QoS) -> RetainedReplay {
 // === impl SessionRecords ===
 
 impl SessionRecords {
+    /// The records of the session with this `name`.
+    pub(crate) fn of(state: &SessionState, name: &Name, clock: Arc<dyn Clock>) -> Self {
+        Self {
+            all: Arc::clone(&state.retained),
+            session: RetainedKey::session_digest(state.id.as_ref().unwrap_or(name).as_str()),
+            clock,
+        }
+    }
+
     pub(crate) fn missing_sessions(&self) -> MissingSessions {
         MissingSessions::new(Arc::clone(&self.all), self.session)
     }

@@ -178,7 +178,7 @@ async fn i43_a_refusal_or_a_close_is_remembered_and_counts_as_no_fault() {
             let reader = reading((counting(source.port()), record.clone()), &["t"]);
             let (settings, identity) = (counting(destination.port()), WriterIdentity::ClientId);
             let writer =
-                MqttWriter::start_with_state(settings, identity, clock(), None, record.own.clone());
+                MqttWriter::start_with_state(settings, identity, clock(), None, record.clone());
             assert!(is_accepted(&writer).await, "at the first attempt");
             subscribed(&reader).await;
             sleep(MINUTE * 120).await;

@@ -44,7 +44,8 @@ impl Plan {
         }
         times.sort_unstable();
         let has_switches = draw.one_in(2);
-        let topics = draw.pick(&[1, 5, 30]);
+        // A read-back covers at most 32 topics.
+        let topics = draw.pick(&[1, 5, 30, 100]);
         let message = |(number, at)| {
             let state = if has_switches {
                 draw.between(0, 1)
