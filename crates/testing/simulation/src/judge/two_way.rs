@@ -359,7 +359,10 @@ impl TwoWayJudge<'_> {
         };
         let is_refused =
             is_refused(&self.writer, &self.other) || is_refused(&self.other, &self.writer);
-        let is_lost = self.plan.ephemeral && is_refused && self.is_reported;
+        let dies = self
+            .plan
+            .has(|it| matches!(it, Trouble::Kill | Trouble::PowerCut(_)));
+        let is_lost = self.plan.ephemeral && is_refused && dies && self.is_reported;
         Some(Finding::new("I44", seen).unless(is_lost.then_some(Exception::EphemeralSession)))
     }
 
